@@ -17,7 +17,7 @@ pub mod errors {}
 
 /// For delivery, ordering and failure guarantees, see `docs/guarantees.md` in the repository.
 ///
-/// Defaults and limits are listed in [`limits`](crate::base::limits).
+/// Defaults and limits are listed in `docs/limits.md`.
 pub mod guarantees {}
 
 /// For a map of GoAkt's concepts to akt, see `docs/coming-from-goakt.md` in the repository.

@@ -54,7 +54,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! | run workflows that survive crashes and undo their steps (feature `saga`) | `saga` |
 //! | schedule delayed or periodic messages | [`Scheduler`](system::Scheduler); `cron::Cron` (feature `cron`) |
 //! | test actors, with virtual time, probes and mocks (feature `testkit`) | `testkit` |
-//! | look up defaults and limits | [`base::limits`] |
+//! | look up defaults and limits | `docs/limits.md` in the repository |
 //! | inspect an actor's generated layout; snapshot wire schemas | [`report`]; [`schema`] |
 //! | export metrics and traces (feature `metrics` or `opentelemetry`) | `telemetry` |
 //! | serve grains and sagas over HTTP (feature `http`) | `http::Api` |
@@ -95,7 +95,6 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};
 
 pub use crate::actor::report;
-pub use crate::base::defaults::Defaults;
 #[cfg(feature = "cluster")]
 pub use crate::node::{Client, Node};
 #[cfg(feature = "macros")]

@@ -7,6 +7,7 @@ mod delivery;
 mod dispatch;
 mod dsl;
 mod lifecycle;
+mod limits;
 mod messaging;
 mod patterns;
 #[cfg(feature = "full")]

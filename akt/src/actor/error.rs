@@ -105,14 +105,13 @@ pub enum SendFault {
     /// The receiving datacenter's configuration places the grain in the datacenter with this name.
     #[error("the grain belongs to datacenter `{0}`; use the same `home` function everywhere")]
     WrongDatacenter(Arc<str>),
-    /// A durable grain or its node has too much work to handle the ask before its timeout. Nodes
-    /// that run akt 0.1.1 report this as [`Backpressure`](Self::Backpressure).
+    /// A durable grain or its node has too much work to handle the ask before its timeout.
     #[error(
         "the grain or its node is overloaded, and the message was not handled; retry with backoff"
     )]
     Overloaded,
     /// The call sets an argument that its host does not know, so the handler did not run. This ends when
-    /// a deploy has upgraded the host. See [`Defaults`](crate::Defaults).
+    /// a deploy has upgraded the host.
     #[error("the call sets an argument that its host does not know; retry after the deploy: {0}")]
     UnknownArgument(Arc<str>),
 }
@@ -321,12 +320,10 @@ pub enum AskError<E = Infallible> {
     /// Contains its message and those of its sources.
     ///
     /// A durable actor has undone the handler and has not stored its idempotency key, unless the reply
-    /// was deferred. Nodes that run akt 0.1.4 report this as [`Store`](Self::Store), with the kind
-    /// `Unavailable`.
+    /// was deferred.
     Unavailable(Arc<str>),
     /// The handler returned a variant with `#[message(status = 500)]`. It is undone as for
-    /// [`Unavailable`](Self::Unavailable), but a retry is not expected to succeed. Nodes that run
-    /// akt 0.1.4 report this as [`Store`](Self::Store), with the kind `Rejected`.
+    /// [`Unavailable`](Self::Unavailable), but a retry is not expected to succeed.
     Internal(Arc<str>),
 }
 
@@ -350,7 +347,7 @@ impl<E> AskError<E> {
 
     /// Returns `true` if the host has no such handler, as while a deploy adds one.
     ///
-    /// Released hosts send no other sign than the text, and released programs expect `Refused`.
+    /// Callers match this as `Refused`, so only the text tells it from other refusals.
     pub(crate) fn is_unknown_handler(&self) -> bool {
         matches!(self, Self::Refused(why) if why.starts_with(UNKNOWN_HANDLER))
     }

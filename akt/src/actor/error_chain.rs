@@ -32,9 +32,9 @@ impl ChainedError {
 
 /// The messages of an error and its sources, as a handler error that can be sent between nodes.
 ///
-/// `?` converts any [`Error`] to it, and [`new`](Self::new) converts an `anyhow::Error` or a string.
-/// It keeps the first [`ERROR_CHAIN_MAX`](crate::base::limits::ERROR_CHAIN_MAX) messages, and
-/// displays them separated by colons. [`AskError::chained`] turns them back into sources.
+/// `?` converts any [`Error`] to it, and [`new`](Self::new) converts an `anyhow::Error` or a
+/// string. It keeps the first 64 messages, and displays them separated by colons.
+/// [`AskError::chained`] turns them back into sources.
 ///
 /// An HTTP client receives these messages. To keep them from it, return an `anyhow::Error` or a boxed
 /// error instead.

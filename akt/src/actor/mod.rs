@@ -82,27 +82,23 @@ pub(crate) use mailbox::preview::is_previewing;
 pub use mailbox::priority::PriorityMailbox;
 pub use message::{Accepts, Message, Signal, StopReason, Terminated};
 pub use metrics::{ActorStats, MetricsLevel, Timing};
-pub use options::{
-    BehaviorState, HandlerOptions, HasStates, NoStates, Passivation, Reentrancy, WrongStatePolicy,
-};
+pub use options::{BehaviorState, HasStates, NoStates, Passivation, Reentrancy};
 pub use path::ActorPath;
 pub use protocol::grain::GrainProtocol;
-pub use protocol::narrow::{Contract, ContractRef, Implements, NarrowOf, NarrowRef};
+pub use protocol::narrow::{Contract, Implements, NarrowOf, NarrowRef};
 pub use refs::actor_ref::ActorRef;
 pub use refs::any::AnyRef;
 pub use refs::owned::Owned;
 pub(crate) use refs::recipient::Ended;
 pub use refs::recipient::Recipient;
-pub use refs::target::{RefTarget, StopKind, Waiting};
+pub use refs::target::StopKind;
 pub use refs::weak::WeakActorRef;
+pub use remoting::codec::WireProtocol;
 #[allow(unused_imports, reason = "used only by the test kit")]
 pub(crate) use remoting::codec::decode_inbound;
-pub use remoting::codec::{MethodInfo, WireProtocol};
-pub use remoting::name::WireName;
 pub(crate) use remoting::name::type_arguments;
 pub(crate) use remoting::transport::WhenFull;
-pub use remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
-pub use reply::{Reply, ReplyPort};
+pub use reply::Reply;
 pub use report::{Report, ReportedProtocol, report};
 pub use spawn::naming::WireNameTaken;
 pub(crate) use spawn::naming::{Declared, declare};
@@ -113,13 +109,9 @@ pub use store_error::{StoreError, StoreErrorKind};
 #[cfg(feature = "remote")]
 pub(crate) use stream::Values;
 pub use stream::{StreamClosed, StreamError, StreamSender, Streaming, TrySendError};
-pub use traits::{Actor, ActorSpec, Handles, HookError, HookEvent, HookResult, Protocol, TypedRef};
+pub use traits::{Actor, ActorSpec, Handles, HookError, HookResult, Protocol, TypedRef};
 #[cfg(any(feature = "crdt", feature = "persistence", feature = "pubsub"))]
 pub(crate) use type_name::full_wire_name;
-
-// The name in 0.1.0 and 0.1.1. With a renamed re-export, rustc would show it in errors.
-#[doc(hidden)]
-pub type TravelsBetweenNodes<R, T> = RequiresSerializable<R, T>;
 
 // Support for generated code.
 #[doc(hidden)]
@@ -129,9 +121,7 @@ pub use self::{
     durable::Durability,
     durable::ticket::Ticket,
     macro_support::clone_probe::{CloneProbe, NotClone, SplitProbe, duplicate_carried},
-    macro_support::debug_probe::{
-        Hides, NoSchema, NotShown, ShowProbe, SpanProbe, is_hidden, show, shown,
-    },
+    macro_support::debug_probe::{Hides, NoSchema, SpanProbe, is_hidden, show, shown},
     macro_support::defer_probe::{DeferProbe, NotGated},
     macro_support::envelope::{dispatch_carried, unwrap_carried},
     macro_support::error_counter::ErrorCounter,
@@ -146,41 +136,34 @@ pub use self::{
     macro_support::sync_probe::{NotMoved, NotShared, Refused, ShareProbe, SharedState},
     mailbox::kind::capacity,
     options::{
-        CalledByOthers, ForOtherNodes, MakesRequests, Reentrant, Requirement, WithStates,
-        assert_orders_by_urgency,
+        CalledByOthers, ForOtherNodes, HandlerOptions, MakesRequests, Reentrant, Requirement,
+        WithStates, WrongStatePolicy, assert_orders_by_urgency,
     },
     protocol::facet::{Facet, Implemented, RemoteFacet, decode_implemented, inbound_priority},
     protocol::grain::DeclaredGrain,
     protocol::narrow::{
-        Agreement, DeclaredArgument, DeclaredReply, DeclaredView, Side, declared_argument,
-        declared_reply, declared_view,
+        Agreement, ContractRef, DeclaredArgument, DeclaredReply, DeclaredView, Side,
+        declared_argument, declared_reply, declared_view,
     },
     remoting::codec::{
-        Codec, IfAllTravel, MovesBetweenThreads, Reach, RejectedCall, RemoteNo, RemoteYes,
-        Remoting, RequiresSerializable, Sends, UnsentCall, dispatch_inbound, local_only, send_call,
-        unwritten,
+        Codec, IfAllTravel, MethodInfo, MovesBetweenThreads, Reach, RejectedCall, RemoteNo,
+        RemoteYes, Remoting, RequiresSerializable, Sends, UnsentCall, dispatch_inbound, local_only,
+        send_call, unwritten,
     },
     remoting::method::{ManyArguments, TakesAny, WireMethod},
+    remoting::name::WireName,
     remoting::private::{NotSerializable, PrivateCodec, PrivateMethod, PrivateProbe},
-    traits::{ContextOf, Crosses, DeclaredRef, HasHandlers, ResultParts},
+    remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink},
+    traits::{ContextOf, Crosses, DeclaredRef, HasHandlers, HookEvent, ResultParts},
+};
+
+// The runtime's own destinations of messages and replies. Integration tests inject faults through them.
+#[doc(hidden)]
+pub use self::{
+    refs::target::{RefTarget, Waiting},
+    reply::ReplyPort,
 };
 
 #[cfg(feature = "persistence")]
 #[doc(hidden)]
 pub use durable::{StoredSchema, StoredState};
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub use self::HandlerOptions as Manner;
-#[doc(hidden)]
-pub use self::HookEvent as Moment;
-#[doc(hidden)]
-pub use self::MetricsLevel as Metrics;
-#[doc(hidden)]
-pub use self::RootFailurePolicy as TopFailure;
-#[doc(hidden)]
-pub use self::StreamError as StreamBroken;
-#[doc(hidden)]
-pub use self::TrySendError as OfferError;
-#[doc(hidden)]
-pub use self::WrongStatePolicy as Otherwise;

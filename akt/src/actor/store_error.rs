@@ -58,20 +58,16 @@ pub enum StoreErrorKind {
     /// The store or the actor is configured incorrectly.
     Config,
     /// A stored record has a `version` or an enum variant that this release of the program does not
-    /// know. It is left unchanged. Nodes that run akt 0.1.1 report this as
-    /// [`Corrupt`](Self::Corrupt).
+    /// know. It is left unchanged.
     NewerRelease,
-    /// An idempotency key was reused with other arguments, and the call or its kind asks for this
-    /// error. Nodes that run akt 0.1.1 report this as [`Rejected`](Self::Rejected).
+    /// An idempotency key was reused with other arguments.
     KeyReused,
     /// The store has lost events that a query has already read, because it was restored from a
     /// backup or failed over to a standby that lagged.
     Rewound,
-    /// Another grain has the value of a unique index, which [`StoreError::taken_index`] names. Nodes
-    /// that run akt 0.1.2 report this as [`Rejected`](Self::Rejected).
+    /// Another grain has the value of a unique index, which [`StoreError::taken_index`] names.
     Taken,
-    /// A unique value cannot be claimed until its index has been built. Nodes that run akt 0.1.2 report
-    /// this as [`Unavailable`](Self::Unavailable).
+    /// A unique value cannot be claimed until its index has been built.
     IndexIncomplete,
 }
 

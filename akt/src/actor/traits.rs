@@ -104,6 +104,7 @@ impl Crosses<'_> for RemoteYes {}
 /// Only [`Actor::Protocol`] requires `Send`, so that rustc reports a violation once.
 pub trait Protocol: Sized + 'static {
     /// Whether a handler has options that change how its messages are treated.
+    #[doc(hidden)]
     const MANNERS: bool = false;
     /// Whether these are the messages of a protocol, which the actor behind the reference treats as
     /// its own.
@@ -132,17 +133,20 @@ pub trait Protocol: Sized + 'static {
     }
 
     /// Returns the options of the message's handler.
+    #[doc(hidden)]
     fn manner(&self) -> HandlerOptions {
         HandlerOptions::PLAIN
     }
 
     /// Returns `true` if this is a signal, a remote call or a message with a context.
+    #[doc(hidden)]
     fn is_special(&self) -> bool {
         self.signal().is_some()
     }
 
     /// Attaches a context. A protocol that cannot store one drops it.
     #[must_use]
+    #[doc(hidden)]
     fn carry(self, context: Box<MessageContext>) -> Self {
         drop(context);
         self
@@ -152,18 +156,21 @@ pub trait Protocol: Sized + 'static {
     ///
     /// # Errors
     /// Returns the message if it has no context.
+    #[doc(hidden)]
     fn uncarry(self) -> Result<(Self, Box<MessageContext>), Self> {
         Err(self)
     }
 
     /// Clones the message for another recipient, if all arguments can be cloned. The caller gets
     /// the first successful reply, or the last failure if all fail.
+    #[doc(hidden)]
     fn duplicate(&mut self) -> Option<Self> {
         None
     }
 
     /// Returns `true` if the ask failed with [`Deadlock`](crate::actor::AskError::Deadlock), so the
     /// message must be skipped.
+    #[doc(hidden)]
     fn is_refused(&self) -> bool {
         false
     }
@@ -179,6 +186,7 @@ pub trait Protocol: Sized + 'static {
     ///
     /// # Errors
     /// The default returns the message, so tells from durable actors fail.
+    #[doc(hidden)]
     fn defer(self, target: &ActorRef<Self>) -> Result<DeferredSend, Self> {
         let _ = target;
         Err(self)
@@ -229,18 +237,22 @@ pub trait Protocol: Sized + 'static {
     }
 
     /// Wraps a runtime signal.
+    #[doc(hidden)]
     fn from_signal(signal: Signal) -> Self;
 
     /// The signal inside, if the message is one.
+    #[doc(hidden)]
     fn signal(&self) -> Option<&Signal>;
 
     /// Wraps a call from another node, to be decoded in the actor's turn.
+    #[doc(hidden)]
     fn from_inbound(call: Box<InboundCall>) -> Self;
 
     /// Extracts an unhandled remote call so that it can be forwarded.
     ///
     /// # Errors
     /// Returns `self` if it is not a remote call.
+    #[doc(hidden)]
     fn into_inbound(self) -> Result<Box<InboundCall>, Self>;
 }
 
@@ -266,27 +278,38 @@ where
     #[doc(hidden)]
     const TAKES_ALL: bool = false;
     /// Whether there is a start hook.
+    #[doc(hidden)]
     const HAS_START: bool = false;
     /// Whether there is a `started` hook.
+    #[doc(hidden)]
     const HAS_STARTED: bool = false;
     /// Whether there is a stop hook.
+    #[doc(hidden)]
     const HAS_STOP: bool = false;
     /// Whether there is a restart hook.
+    #[doc(hidden)]
     const HAS_RESTART: bool = false;
     /// Whether there is a passivation hook.
+    #[doc(hidden)]
     const HAS_PASSIVATE: bool = false;
     /// Whether there is a state change hook.
+    #[doc(hidden)]
     const HAS_STATE_CHANGE: bool = false;
     /// Whether there is an abort hook.
+    #[doc(hidden)]
     const HAS_ABORT: bool = false;
     /// Whether there is a call hook.
+    #[doc(hidden)]
     const HAS_CALL: bool = false;
     /// The size in bytes of each async handler's future, by handler name.
+    #[doc(hidden)]
     const FUTURES: &'static [(&'static str, usize)] = &[];
     /// The handlers marked `#[handler(boxed)]`.
+    #[doc(hidden)]
     const BOXED: &'static [&'static str] = &[];
 
     /// Handles one message: at once, or by a future in `slot`.
+    #[doc(hidden)]
     fn dispatch<'a>(
         &'a mut self,
         message: Self::Protocol,
@@ -302,24 +325,28 @@ where
     }
 
     /// Runs the start hook.
+    #[doc(hidden)]
     fn start<'a>(&'a mut self, ctx: &'a mut Ctx<Self>, slot: HookSlot<'a>) -> Step<'a> {
         let _ = ctx;
         slot.done(Ok(()))
     }
 
     /// Runs the `started` hook, once the actor can be looked up.
+    #[doc(hidden)]
     fn started<'a>(&'a mut self, ctx: &'a mut Ctx<Self>, slot: HookSlot<'a>) -> Step<'a> {
         let _ = ctx;
         slot.done(Ok(()))
     }
 
     /// Runs the stop hook.
+    #[doc(hidden)]
     fn stop<'a>(&'a mut self, ctx: &'a mut Ctx<Self>, slot: HookSlot<'a>) -> Step<'a> {
         let _ = ctx;
         slot.done(Ok(()))
     }
 
     /// Runs the restart, passivation, state change or abort hook.
+    #[doc(hidden)]
     fn moment<'a>(
         &'a mut self,
         moment: HookEvent<Self::State>,

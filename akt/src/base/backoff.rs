@@ -95,11 +95,6 @@ impl Backoff {
         self.max
     }
 
-    #[doc(hidden)]
-    pub const fn longest(&self) -> Duration {
-        self.max_delay()
-    }
-
     /// Returns the delay after failure number `attempt`, counted from 0. `random` supplies 64
     /// random bits for the jitter; equal inputs give equal delays.
     ///
@@ -148,7 +143,7 @@ impl Backoff {
 
     /// Returns an infinite iterator of delays that is determined by `seed`.
     #[must_use]
-    pub fn delays_from(&self, seed: u64) -> Delays {
+    pub(crate) fn delays_from(&self, seed: u64) -> Delays {
         Delays {
             backoff: *self,
             attempt: 0,

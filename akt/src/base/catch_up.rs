@@ -9,15 +9,10 @@ pub enum MissedTickPolicy {
     Skip,
     /// Fires once for each missed tick, in a burst of at most `max`.
     Each {
-        /// The maximum burst size, clamped between 1 and
-        /// [`SCHEDULE_CATCH_UP_MAX`](crate::base::limits::SCHEDULE_CATCH_UP_MAX).
+        /// The maximum burst size, clamped between 1 and 1000.
         max: u32,
     },
 }
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub use self::MissedTickPolicy as CatchUp;
 
 /// Returns the first tick after `now` of a stored series that is due at `due`, in Unix milliseconds.
 /// Missed ticks are skipped, and the series keeps its phase.

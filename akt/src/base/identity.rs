@@ -2,7 +2,7 @@
 //!
 //! XXH3 must not decide that: a difference in its seed can cancel one in a short input, and anyone
 //! who chooses the input can construct a collision. Use it only to place or to look up, and as a
-//! checksum. Where a released format has such a hash, an [`Identity`] confirms it.
+//! checksum. Where a stored format has such a hash, an [`Identity`] confirms it.
 
 use std::hash::{BuildHasher, Hash, RandomState};
 use std::sync::LazyLock;
@@ -51,7 +51,7 @@ mod stable {
             Self(u128::from_be_bytes(first))
         }
 
-        /// Returns 64 of the bits, for a released format that has no space for more.
+        /// Returns 64 of the bits, for a stored format that has no space for more.
         #[cfg(feature = "saga")]
         pub(crate) fn shortened(self) -> u64 {
             (self.0 >> 64) as u64

@@ -1,4 +1,4 @@
-//! Utilities that do not depend on actors: time, randomness, backoff, IDs and limits.
+//! Utilities that do not depend on actors. Only [`backoff`] is public.
 
 // First, so that its `thread_local!` shadows the one of `std` in the modules below.
 #[cfg(akt_shuttle)]
@@ -6,12 +6,11 @@
 pub(crate) mod shuttle;
 
 pub mod backoff;
-pub mod catch_up;
-pub(crate) mod defaults;
+pub(crate) mod catch_up;
 pub(crate) mod id;
 pub(crate) mod identity;
 pub(crate) mod join;
-pub mod limits;
+pub(crate) mod limits;
 pub(crate) mod numbered;
 pub(crate) mod panic;
 pub(crate) mod rng;

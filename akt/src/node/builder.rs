@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 
-use crate::base::defaults::Defaults;
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, ClusterBuilder, JoinError};
 use crate::dispatch::task;
@@ -94,12 +93,6 @@ impl NodeBuilder {
         }
     }
 
-    /// Selects a version of the default behaviors. Defaults to [`Defaults::V1`]; a new program
-    /// should select the latest. The nodes of a cluster may differ during a rolling deploy.
-    pub fn defaults(self, defaults: Defaults) -> Self {
-        self.system(|system| system.defaults(defaults))
-    }
-
     /// Sets the address to listen on, as `host:port`.
     ///
     /// Without it, the node runs its grains in this process and needs no socket or identity.
@@ -142,8 +135,7 @@ impl NodeBuilder {
         self
     }
 
-    /// Sets how long to wait for a cluster to respond or form. Defaults
-    /// to [`JOIN_DEADLINE`](limits::JOIN_DEADLINE).
+    /// Sets how long to wait for a cluster to respond or form. Defaults to 30 seconds.
     pub fn join_timeout(mut self, timeout: Duration) -> Self {
         self.settings.join_timeout = Some(timeout);
         self
@@ -435,7 +427,7 @@ async fn join(
         error => error.into(),
     })?;
     if !settings.seeds.is_empty() {
-        cluster = cluster.seed_hosts(
+        cluster = cluster.seeds(
             settings
                 .seeds
                 .iter()
@@ -469,7 +461,7 @@ fn configure_cluster(mut cluster: ClusterBuilder, settings: &Settings) -> Cluste
         cluster = cluster.name(name);
     }
     if let Some(timeout) = settings.join_timeout {
-        cluster = cluster.join_deadline(timeout);
+        cluster = cluster.join_timeout(timeout);
     }
     if let Some(silence) = settings.down_after {
         cluster = cluster.suspect_after(silence / 2).down_after(silence);

@@ -6,10 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures_core::future::BoxFuture;
-use futures_util::future::select_ok;
 
 use crate::actor::{GrainProtocol, RemoteFacet};
-use crate::base::defaults::Defaults;
 use crate::grain::client::Members;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
@@ -67,26 +65,11 @@ pub struct Client {
 pub struct ClientBuilder {
     name: String,
     contacts: Vec<String>,
-    defaults: Defaults,
-    refuses_unknown_arguments: Option<bool>,
     remote: RemoteBuilder,
     balancing: Balancing,
 }
 
 impl ClientBuilder {
-    /// Selects a version of the default behaviors. Defaults to [`Defaults::V1`]; a new program
-    /// should select the latest.
-    pub fn defaults(mut self, defaults: Defaults) -> Self {
-        self.defaults = defaults;
-        self
-    }
-
-    /// See [`ActorSystemBuilder::refuse_unknown_arguments`](crate::system::ActorSystemBuilder::refuse_unknown_arguments).
-    pub fn refuse_unknown_arguments(mut self, is_enabled: bool) -> Self {
-        self.refuses_unknown_arguments = Some(is_enabled);
-        self
-    }
-
     /// Sets the nodes to connect through, as `host:port`. One reachable node is enough.
     pub fn contacts(mut self, contacts: impl IntoIterator<Item: ToString>) -> Self {
         self.contacts = contacts
@@ -141,19 +124,10 @@ impl ClientBuilder {
                     format!("{:?}: expected one or more host:port", self.contacts),
                 ));
             }
-            let mut system = ActorSystem::builder(self.name).defaults(self.defaults);
-            if let Some(is_enabled) = self.refuses_unknown_arguments {
-                system = system.refuse_unknown_arguments(is_enabled);
-            }
-            let system = system.start()?;
+            let system = ActorSystem::builder(self.name).start()?;
             let mut guard = ShutdownOnDrop(Some(&system));
             let remote = self.remote.client().start(&system).await?;
-            let dials: Vec<_> = self
-                .contacts
-                .iter()
-                .map(|contact| Box::pin(remote.connect(contact)))
-                .collect();
-            let first = select_ok(dials).await?.0;
+            let first = remote.connect_any(&self.contacts).await?;
             let members = Members::start(&remote, self.contacts, first).await;
             guard.0 = None;
             Ok(Client {
@@ -173,8 +147,6 @@ impl Client {
             remote: Remote::builder().cluster_id(&name),
             name,
             contacts: Vec::new(),
-            defaults: Defaults::default(),
-            refuses_unknown_arguments: None,
             balancing: Balancing::default(),
         }
     }
@@ -244,11 +216,6 @@ impl Client {
     ) -> Result<A::Ref, LookupError> {
         let members = self.balanced();
         lookup_on::<A>(self.remote(), members, self.members.fallback(), name).await
-    }
-
-    #[doc(hidden)]
-    pub async fn lookup<A: RemoteFacet + ?Sized>(&self, name: &str) -> Result<A::Ref, LookupError> {
-        self.lookup_on_members::<A>(name).await
     }
 
     /// Looks up an actor by its cluster-wide name. The reference follows the actor when it moves.

@@ -13,7 +13,7 @@ impl NodeBuilder {
     /// [`listen`](Self::listen).
     ///
     /// The node starts even if the control plane or another datacenter is unreachable. It waits for
-    /// them for up to [`DATACENTER_TIMEOUT`](crate::base::limits::DATACENTER_TIMEOUT).
+    /// them for up to 3 seconds.
     pub fn datacenter(mut self, config: DatacenterConfig) -> Self {
         self.datacenter = Some(config);
         self

@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 use std::env;
 
+use strsim::levenshtein;
+
 use crate::node::settings::ADMIN_VARIABLES;
 
 const GENERAL_VARIABLES: &[&str] = &[
@@ -115,24 +117,9 @@ fn likely_name(name: &str) -> Option<&'static str> {
         .filter(|&known| {
             name.starts_with(known)
                 || known.starts_with(name)
-                || edit_distance(name, known) <= TYPO_EDITS
+                || levenshtein(name, known) <= TYPO_EDITS
         })
-        .min_by_key(|known| edit_distance(name, known))
-}
-
-/// Returns the Levenshtein distance.
-fn edit_distance(from: &str, to: &str) -> usize {
-    let mut row: Vec<usize> = (1..=to.len()).collect();
-    let mut distance = to.len();
-    for (index, old) in from.bytes().enumerate() {
-        let mut diagonal = index;
-        distance = index + 1;
-        for (above, new) in row.iter_mut().zip(to.bytes()) {
-            distance = (diagonal + usize::from(old != new)).min(distance.min(*above) + 1);
-            diagonal = std::mem::replace(above, distance);
-        }
-    }
-    distance
+        .min_by_key(|known| levenshtein(name, known))
 }
 
 #[cfg(test)]

@@ -150,11 +150,6 @@ impl Node {
         self.grains.spawn(args)
     }
 
-    #[doc(hidden)]
-    pub fn spawn<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
-        self.spawn_global(args)
-    }
-
     /// Looks up an actor by its cluster-wide name. The reference follows the actor when it moves.
     ///
     /// # Errors
@@ -164,14 +159,6 @@ impl Node {
         path: &str,
     ) -> Result<A::Ref, OperationError> {
         self.grains.lookup::<A>(path).await
-    }
-
-    #[doc(hidden)]
-    pub async fn lookup<A: RemoteFacet<Protocol: Send> + ?Sized>(
-        &self,
-        path: &str,
-    ) -> Result<A::Ref, OperationError> {
-        self.lookup_global::<A>(path).await
     }
 
     /// Looks up an actor by the name or path that it has on its own node. It asks each member, this

@@ -47,8 +47,8 @@ impl NodeBuilder {
     /// A starting node checks less. It skips kinds without a recorded schema, and the last 64 schemas that have run.
     /// A schema includes neither defaults, nor the inside of a codec, nor the result types of a saga's steps.
     /// It reads for 2 s, up to half of that for calls, but at least 16 grains and 256 waiting calls per changed
-    /// kind. Of a collection, it reads the first and last 256 entries, up to 1 MiB each. After 5 s, or with
-    /// `Grains::builder`, the check continues after the start, and a mismatch makes the node stop hosting grains.
+    /// kind. Of a collection, it reads the first and last 256 entries, up to 1 MiB each. After 5 s,
+    /// the check continues after the start, and a mismatch makes the node stop hosting grains.
     ///
     /// Both checks call the factory, and replay running sagas without taking a step. For an unchanged or unrecorded
     /// schema, this method reports a value with an unknown and a missing field as a rename.

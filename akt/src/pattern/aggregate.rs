@@ -16,8 +16,8 @@ use crate::pattern::gather::{Gather, Limit, Next};
 /// Runs calls concurrently and collects their replies.
 ///
 /// A call is anything that converts into a future of a `Result`, such as an actor call. Errors are
-/// listed as failures and do not count as replies. By default, waits for every call, for at most
-/// [`AGGREGATE_WITHIN`].
+/// listed as failures and do not count as replies. By default, waits for every call, for at most 30
+/// seconds.
 ///
 /// ```
 /// # let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -130,21 +130,16 @@ impl<C: IntoFuture, T, E> Aggregate<C, T, E> {
     }
 
     /// Sets the timeout, measured from the first poll, after which a partial result is returned.
-    /// Defaults to [`AGGREGATE_WITHIN`]; [`Duration::MAX`] disables it.
+    /// Defaults to 30 seconds; [`Duration::MAX`] disables it.
     pub fn within(mut self, limit: Duration) -> Self {
         self.within = Limit::new(limit);
         self
     }
 
-    /// Sets the maximum number of concurrent calls (at least 1). Defaults to [`BATCH_ASKS`].
+    /// Sets the maximum number of concurrent calls (at least 1). Defaults to 1024.
     pub fn concurrency(mut self, calls: usize) -> Self {
         self.concurrency = calls.max(1);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn at_most(self, calls: usize) -> Self {
-        self.concurrency(calls)
     }
 
     /// Returns `true` if calls remain, but too few to reach the requested number of replies.
@@ -218,7 +213,3 @@ impl<C: IntoFuture, T, E> fmt::Debug for Aggregate<C, T, E> {
             .finish_non_exhaustive()
     }
 }
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub use self::AggregateOutcome as Ended;

@@ -17,7 +17,7 @@ use crate::pattern::gather::{Gather, Limit, Next};
 /// Sends asks concurrently and returns their replies in input order.
 ///
 /// The calls may target different actors and methods, provided the reply type is the same. They are
-/// sent in order, with at most [`BATCH_ASKS`] in flight; see [`concurrency`](AskAll::concurrency).
+/// sent in order, with at most 1024 in flight; see [`concurrency`](AskAll::concurrency).
 ///
 /// ```
 /// # use akt::prelude::*;
@@ -71,15 +71,10 @@ pub struct AskAll<C: IntoFuture, T, E> {
 }
 
 impl<C: IntoFuture, T, E> AskAll<C, T, E> {
-    /// Sets the maximum number of asks in flight (at least 1). Defaults to [`BATCH_ASKS`].
+    /// Sets the maximum number of asks in flight (at least 1). Defaults to 1024.
     pub fn concurrency(mut self, asks: usize) -> Self {
         self.concurrency = asks.max(1);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn at_most(self, asks: usize) -> Self {
-        self.concurrency(asks)
     }
 
     /// Sets a timeout for the whole batch, measured from the first poll.

@@ -105,8 +105,8 @@ impl<E: Retryable, C> Retryable for ThrottleError<E, C> {
 
 /// The attempt limit, backoff and timeout of a retry.
 ///
-/// The default is [`RETRY_ATTEMPTS`] attempts within [`RETRY_WITHIN`], with delays that double from
-/// [`RETRY_BACKOFF_FIRST`] to [`RETRY_BACKOFF_LAST`] and full jitter.
+/// The default is 4 attempts within 60 seconds, with delays that double from 100 ms to 10 seconds
+/// and full jitter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[must_use = "a policy does nothing by itself"]
 pub struct RetryPolicy {
@@ -506,7 +506,3 @@ impl<A, F: Future, D> fmt::Debug for Retry<A, F, D> {
             .finish_non_exhaustive()
     }
 }
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub use self::RetryStopReason as GaveUp;

@@ -30,8 +30,7 @@
 //! queue between them. Buffers, fan-outs and substreams run their upstream in another task.
 //!
 //! An [`Error`] is the last item of a stream and cancels everything upstream. Sizes, counts and
-//! concurrency limits must be between 1 and
-//! [`STREAM_SIZE_MAX`](crate::base::limits::STREAM_SIZE_MAX), or the stream fails with
+//! concurrency limits must be between 1 and 1,048,576, or the stream fails with
 //! [`ErrorKind::InvalidSize`].
 
 mod actors;

@@ -24,8 +24,8 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// Runs the source and returns a reference to its elements, which can be sent to any node. Read
     /// it with [`try_from_stream`](Source::try_from_stream).
     ///
-    /// The source runs up to [`STREAM_BUFFER`] elements ahead, and is canceled when the reader is
-    /// dropped. If it fails, the error is logged here and the reader sees
+    /// The source runs up to 512 elements ahead, and is canceled when the reader is dropped. If it
+    /// fails, the error is logged here and the reader sees
     /// [`Unfinished`](crate::actor::StreamError::Unfinished). For a handle, use
     /// [`sink::streaming`].
     #[must_use]
@@ -48,8 +48,7 @@ pub struct SinkRef<T: Schema> {
 impl<T: Schema> SinkRef<T> {
     /// Creates a sink reference and the source of the elements written to it.
     ///
-    /// The source fails with [`ErrorKind::Unclaimed`] if it waits [`REMOTE_STREAM_CLAIM`] for a
-    /// writer.
+    /// The source fails with [`ErrorKind::Unclaimed`] if it waits 30 seconds for a writer.
     ///
     /// # Errors
     /// Fails if the system has shut down.

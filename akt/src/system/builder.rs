@@ -6,7 +6,6 @@ use std::time::{Duration, SystemTime};
 
 use crate::actor::cell::Observation;
 use crate::actor::{MetricsLevel, RootFailurePolicy};
-use crate::base::defaults::{Defaults, Switches};
 use crate::base::limits::{BLOCKED_AFTER, SHUTDOWN_TIMEOUT};
 use crate::dispatch::{Fairness, Order, task};
 use crate::supervision::Supervision;
@@ -53,17 +52,11 @@ pub struct ActorSystemBuilder {
     deadlines: Vec<(Phase, Duration)>,
     extensions: Vec<Extend>,
     eviction: Option<Eviction>,
-    /// These override the switches of the same names, whenever the defaults are selected.
-    times_out_local_grain_asks: Option<bool>,
-    refuses_unknown_arguments: Option<bool>,
-    drains_actors: Option<bool>,
-    refuses_orphaned_data: Option<bool>,
 }
 
 /// The settings that the builder passes to `Core`.
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
-    pub(super) switches: Switches,
     pub(super) shutdown_timeout: Duration,
     pub(super) phases: Phases,
     pub(super) dead_letter_log: DeadLetterLog,
@@ -99,7 +92,6 @@ impl ActorSystemBuilder {
             name,
             workers: None,
             settings: Settings {
-                switches: Defaults::default().switches(),
                 shutdown_timeout: SHUTDOWN_TIMEOUT,
                 phases: Phases::predefined(),
                 dead_letter_log: DeadLetterLog::default(),
@@ -119,47 +111,7 @@ impl ActorSystemBuilder {
             deadlines: Vec::new(),
             extensions: Vec::new(),
             eviction: None,
-            times_out_local_grain_asks: None,
-            refuses_unknown_arguments: None,
-            drains_actors: None,
-            refuses_orphaned_data: None,
         }
-    }
-
-    /// Selects a version of the default behaviors. Defaults to [`Defaults::V1`]; a new program
-    /// should select the latest.
-    pub fn defaults(mut self, defaults: Defaults) -> Self {
-        self.settings.switches = defaults.switches();
-        self.settings.switches.announce();
-        self
-    }
-
-    /// Sets whether an ask to a grain on this node has the timeout of a remote ask, unless the call or the
-    /// handler has its own. Defaults to `true` from [`Defaults::V2`] on.
-    pub fn time_out_local_grain_asks(mut self, is_enabled: bool) -> Self {
-        self.times_out_local_grain_asks = Some(is_enabled);
-        self
-    }
-
-    /// Sets whether a call fails with [`UnknownArgument`](crate::actor::SendFault::UnknownArgument) if it
-    /// sets an argument that its host does not know. Defaults to `true` from [`Defaults::V2`] on.
-    ///
-    /// The call is refused if its caller or its host has this setting. Otherwise, the handler runs
-    /// without the argument, and the host logs a warning.
-    pub fn refuse_unknown_arguments(mut self, is_enabled: bool) -> Self {
-        self.refuses_unknown_arguments = Some(is_enabled);
-        self
-    }
-
-    /// Sets whether a durable kind fails to start if it is new to the store, and the store has data of
-    /// the same name with other type arguments. Defaults to `true` from [`Defaults::V2`] on.
-    ///
-    /// That is the result of replacing `Account<Smtp>` with `Account<Queue>`. For a grain, the node
-    /// fails to start, unless it also registers the stored kind. For an actor, the spawn fails if
-    /// the data is at its path. Without this setting, they start empty, and akt logs a warning.
-    pub fn refuse_orphaned_data(mut self, is_enabled: bool) -> Self {
-        self.refuses_orphaned_data = Some(is_enabled);
-        self
     }
 
     /// Sets the number of workers that run actors, from 1 to 64. Defaults to one per worker thread
@@ -169,19 +121,11 @@ impl ActorSystemBuilder {
         self
     }
 
-    /// Sets whether a shutdown waits for the mailboxes, pipes and deferred replies of all actors, and
-    /// whether `drain` includes an actor's children. Defaults to `true` from [`Defaults::V2`] on.
-    ///
-    /// Otherwise, a shutdown waits only for the messages of grains and of reliable deliveries.
-    pub fn drain_actors(mut self, is_enabled: bool) -> Self {
-        self.drains_actors = Some(is_enabled);
-        self
-    }
-
     /// Sets how long shutdown waits for accepted work, and then how long it waits for actors to stop
     /// before killing them. Defaults to 10 seconds.
     ///
-    /// This is also the default timeout of each shutdown hook.
+    /// Accepted work is what the mailboxes, pipes and deferred replies of all actors hold, and the
+    /// messages of reliable deliveries. This is also the default timeout of each shutdown hook.
     pub fn shutdown_timeout(mut self, timeout: Duration) -> Self {
         self.settings.shutdown_timeout = timeout;
         self
@@ -226,8 +170,8 @@ impl ActorSystemBuilder {
         self
     }
 
-    /// Sets the maximum number of messages an actor handles per turn. Defaults to
-    /// [32](crate::base::limits::THROUGHPUT); the minimum is 1.
+    /// Sets the maximum number of messages an actor handles per turn. Defaults to 32; the minimum
+    /// is 1.
     ///
     /// Higher values improve throughput at the expense of fairness.
     pub fn throughput(mut self, messages: u32) -> Self {
@@ -235,8 +179,7 @@ impl ActorSystemBuilder {
         self
     }
 
-    /// Sets how long a worker runs actors before yielding to tokio. Defaults to
-    /// [50 µs](crate::base::limits::SLICE).
+    /// Sets how long a worker runs actors before yielding to tokio. Defaults to 50 µs.
     ///
     /// I/O, timers and tasks on the same thread are delayed for that long. An actor with slow
     /// handlers also yields after this time, regardless of [`throughput`](Self::throughput). A
@@ -247,31 +190,21 @@ impl ActorSystemBuilder {
     }
 
     /// Sets the maximum number of topics per message type. Further topics are rejected. Defaults to
-    /// [65536](crate::base::limits::TOPICS); the minimum is 1.
+    /// 65536; the minimum is 1.
     pub fn max_topics(mut self, topics: usize) -> Self {
         self.settings.bounds.topics = topics.max(1);
         self
     }
 
-    #[doc(hidden)]
-    pub fn topics_max(self, topics: usize) -> Self {
-        self.max_topics(topics)
-    }
-
     /// Sets the maximum number of subscribers per topic or pattern. Further subscribers are
-    /// rejected. Defaults to [65536](crate::base::limits::TOPIC_SUBSCRIBERS); the minimum is 1.
+    /// rejected. Defaults to 65536; the minimum is 1.
     pub fn max_topic_subscribers(mut self, subscribers: usize) -> Self {
         self.settings.bounds.topic_subscribers = subscribers.max(1);
         self
     }
 
-    #[doc(hidden)]
-    pub fn topic_subscribers_max(self, subscribers: usize) -> Self {
-        self.max_topic_subscribers(subscribers)
-    }
-
     /// Sets the maximum number of subscribed topic patterns per message type. Further patterns are
-    /// rejected. Defaults to [1024](crate::base::limits::TOPIC_PATTERNS); the minimum is 1.
+    /// rejected. Defaults to 1024; the minimum is 1.
     ///
     /// Each new topic is matched against every pattern.
     pub fn max_topic_patterns(mut self, patterns: usize) -> Self {
@@ -279,21 +212,11 @@ impl ActorSystemBuilder {
         self
     }
 
-    #[doc(hidden)]
-    pub fn topic_patterns_max(self, patterns: usize) -> Self {
-        self.max_topic_patterns(patterns)
-    }
-
-    /// Sets the maximum number of active schedules. Further schedules are rejected. Defaults to
-    /// [one million](crate::base::limits::SCHEDULES_MAX); the minimum is 1.
+    /// Sets the maximum number of active schedules. Further schedules are rejected. Defaults to one
+    /// million; the minimum is 1.
     pub fn max_schedules(mut self, schedules: usize) -> Self {
         self.settings.bounds.schedules = schedules.max(1);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn schedules_max(self, schedules: usize) -> Self {
-        self.max_schedules(schedules)
     }
 
     /// Adds a named dispatcher with dedicated threads for the actors
@@ -304,17 +227,17 @@ impl ActorSystemBuilder {
         self
     }
 
-    /// Sets how long a handler may block a worker before the watchdog reports it. Defaults to
-    /// [one second](crate::base::limits::BLOCKED_AFTER). `None` disables the watchdog.
+    /// Sets how long a handler may block a worker before the watchdog reports it. Defaults to one
+    /// second. `None` disables the watchdog.
     ///
     /// The watchdog logs a warning and publishes a [`WorkerBlocked`](crate::system::WorkerBlocked)
     /// event.
     ///
     /// With multiple workers, it also moves actors queued behind a blocked handler to other workers
-    /// after about [10 ms](crate::base::limits::LONG_TURN). If all workers are blocked, it starts
-    /// up to 64 backup workers on blocking threads, at increasing intervals. This only mitigates
-    /// accidental blocking: if handlers block every thread of the tokio runtime, its timers and I/O
-    /// stall regardless. If one thread is free, they resume after the same delay.
+    /// after about 10 ms. If all workers are blocked, it starts up to 64 backup workers on blocking
+    /// threads, at increasing intervals. This only mitigates accidental blocking: if handlers block
+    /// every thread of the tokio runtime, its timers and I/O stall regardless. If one thread is
+    /// free, they resume after the same delay.
     ///
     /// The watchdog thread wakes every 10 ms while actors are running, and twice per `limit`
     /// otherwise. It also returns unused memory to the operating system after a burst.
@@ -390,8 +313,8 @@ impl ActorSystemBuilder {
     /// Sets the total timeout for the hooks of a shutdown phase. Defaults to three times the
     /// shutdown timeout.
     ///
-    /// For [`Phase::ACTORS`], this is how long actors may take to stop, and defaults to the
-    /// shutdown timeout.
+    /// For [`Phase::ACTORS`], this is how long accepted work may take, and then how long actors may
+    /// take to stop. It defaults to the shutdown timeout.
     pub fn phase_deadline(mut self, phase: Phase, deadline: Duration) -> Self {
         self.deadlines.push((phase, deadline));
         self
@@ -453,18 +376,6 @@ impl ActorSystemBuilder {
             return Err(SystemError::NameInvalid(self.name));
         }
         let mut settings = self.settings;
-        if let Some(is_enabled) = self.times_out_local_grain_asks {
-            settings.switches.times_out_local_grain_asks = is_enabled;
-        }
-        if let Some(is_enabled) = self.refuses_unknown_arguments {
-            settings.switches.refuses_unknown_arguments = is_enabled;
-        }
-        if let Some(is_enabled) = self.drains_actors {
-            settings.switches.drains_actors = is_enabled;
-        }
-        if let Some(is_enabled) = self.refuses_orphaned_data {
-            settings.switches.refuses_orphaned_data = is_enabled;
-        }
         settings.phases.add(self.phases)?;
         for (phase, deadline) in &self.deadlines {
             settings.phases.set_deadline(phase, *deadline)?;

@@ -16,7 +16,6 @@ use crate::actor::cell::services::{
 };
 use crate::actor::meter::{Measure, Meter};
 use crate::actor::{ActorPath, AnyRef, DeadLetter, Declared, Lifecycle, StopKind};
-use crate::base::defaults::Switches;
 use crate::base::panic::contain;
 use crate::base::rng::Rng;
 use crate::base::time::{Instant, WallClock};
@@ -74,7 +73,6 @@ pub(super) struct Core {
     /// system.
     home: Mutex<Weak<Home>>,
     always_serialize: bool,
-    pub(super) switches: Switches,
     rng: Mutex<Rng>,
     pub(super) me: Weak<Self>,
 }
@@ -128,7 +126,6 @@ impl Core {
             bounds: settings.bounds,
             home: Mutex::new(Weak::new()),
             always_serialize: settings.always_serialize,
-            switches: settings.switches,
             rng: Mutex::new(settings.seed.map_or_else(Rng::fresh, Rng::seeded)),
             me: Weak::clone(me),
         })
@@ -226,10 +223,6 @@ impl Services for Core {
             Some(system) => system.enter(work),
             None => work(),
         }
-    }
-
-    fn switches(&self) -> Switches {
-        self.switches
     }
 
     fn always_serializes(&self) -> bool {

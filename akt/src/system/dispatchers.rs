@@ -62,9 +62,8 @@ impl DispatcherConfig {
         }
     }
 
-    /// Sets the maximum number of messages an actor handles per turn. Defaults to
-    /// [32](crate::base::limits::THROUGHPUT); the minimum is 1, which is the fairest and slowest
-    /// setting.
+    /// Sets the maximum number of messages an actor handles per turn. Defaults to 32; the minimum
+    /// is 1, which is the fairest and slowest setting.
     #[must_use]
     pub const fn throughput(mut self, messages: u32) -> Self {
         self.fairness.throughput = if messages == 0 { 1 } else { messages };
@@ -72,8 +71,8 @@ impl DispatcherConfig {
     }
 
     /// Like [`ActorSystemBuilder::slice`](crate::system::ActorSystemBuilder::slice), but for this
-    /// dispatcher. Defaults to [50 µs](crate::base::limits::SLICE). A longer slice improves
-    /// throughput if no handler waits for I/O or timers.
+    /// dispatcher. Defaults to 50 µs. A longer slice improves throughput if no handler waits for
+    /// I/O or timers.
     #[must_use]
     pub const fn slice(mut self, time: Duration) -> Self {
         self.fairness.slice = time;

@@ -103,7 +103,7 @@ impl Eviction {
     }
 
     /// Sets the minimum fraction of evictable actors to evict when the limit is exceeded, clamped
-    /// to between 0 and 1. Defaults to [0.1](crate::base::limits::EVICTION_FRACTION).
+    /// to between 0 and 1. Defaults to 0.1.
     pub fn fraction(mut self, fraction: f64) -> Self {
         self.fraction = if fraction.is_nan() {
             0.0
@@ -113,8 +113,7 @@ impl Eviction {
         self
     }
 
-    /// Sets the interval between sweeps. Defaults to
-    /// [10 seconds](crate::base::limits::EVICTION_EVERY); the minimum is 1 ms.
+    /// Sets the interval between sweeps. Defaults to 10 seconds; the minimum is 1 ms.
     ///
     /// A sweep takes time proportional to the number of actors in the system. It runs in its own
     /// task and yields periodically.

@@ -9,7 +9,6 @@ use crate::actor::{
     Actor, ActorPath, AnyRef, Ctx, DeadLetter, Facet, Factory, Once, Spawn, SpawnOf, WireNameTaken,
     declare,
 };
-use crate::base::defaults::Switches;
 use crate::dispatch::{Home, task};
 use crate::system::bounds::Bounds;
 use crate::system::builder::{ActorSystemBuilder, SystemError};
@@ -77,12 +76,6 @@ impl ActorSystem {
     /// regardless of the caller's runtime.
     pub(crate) fn runtime(&self) -> &task::Handle {
         &self.core.runtime
-    }
-
-    /// Returns the default behaviors that the program has selected.
-    #[allow(dead_code, reason = "only optional features have switches")]
-    pub(crate) fn switches(&self) -> Switches {
-        self.core.switches
     }
 
     /// Returns the system's resource limits.

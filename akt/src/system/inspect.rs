@@ -351,9 +351,8 @@ impl ActorSystem {
         processed + self.core.tallies.of_ended()
     }
 
-    /// Returns a snapshot of the actor tree with per-actor metrics, limited to
-    /// [`SNAPSHOT_ACTORS`](crate::base::limits::SNAPSHOT_ACTORS) actors. See
-    /// [`snapshot_with`](Self::snapshot_with).
+    /// Returns a snapshot of the actor tree with per-actor metrics, limited to one million actors.
+    /// See [`snapshot_with`](Self::snapshot_with).
     ///
     /// ```
     /// # use akt::prelude::*;

@@ -19,7 +19,7 @@ mod inspect;
 mod measures;
 mod metering;
 mod names;
-#[cfg(any(feature = "cluster", feature = "persistence"))]
+#[cfg(any(feature = "remote", feature = "persistence"))]
 mod recurring;
 mod roots;
 mod runtime;
@@ -47,7 +47,7 @@ pub(crate) use metering::WeakSystem;
 pub(crate) use names::NameObserver;
 #[cfg(feature = "persistence")]
 pub(crate) use recurring::Line;
-#[cfg(feature = "cluster")]
+#[cfg(feature = "remote")]
 pub(crate) use recurring::Recurring;
 pub use runtime::block_on;
 pub use scheduler::{
@@ -59,11 +59,3 @@ pub use shutdown::{
     HookOutcome, HookReport, OnFailure, Phase, PhaseError, PhaseReport, PhaseSpec, ShutdownHook,
     ShutdownReport, SignalShutdown,
 };
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub use self::DispatcherConfig as Threads;
-#[doc(hidden)]
-pub use self::MissedTickPolicy as CatchUp;
-#[doc(hidden)]
-pub use self::WorkerBlocked as HandlerBlocks;

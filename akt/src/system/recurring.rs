@@ -12,6 +12,7 @@ const PERIOD: Duration = Duration::from_mins(1);
 
 /// The lines in a period about one kind of failure, for a kind of grain and for one grain. So one grain
 /// cannot hide the failures of the others.
+#[cfg(any(feature = "cluster", feature = "persistence"))]
 const FAILURES_PER_KIND: u32 = 50;
 const FAILURES_PER_GRAIN: u32 = 10;
 
@@ -42,12 +43,13 @@ pub(crate) struct Line {
 
 impl ActorSystem {
     /// Returns `None` if the log already has enough recent lines about `problem`.
-    #[cfg(feature = "cluster")]
+    #[cfg(feature = "remote")]
     pub(crate) fn line_for(&self, problem: Recurring) -> Option<Line> {
         self.count_line(problem, None)
     }
 
     /// Like `line_for`, for a failure that can repeat with each message of `grain`.
+    #[cfg(any(feature = "cluster", feature = "persistence"))]
     pub(crate) fn line_for_failure(
         &self,
         topic: &'static str,

@@ -10,7 +10,6 @@ use std::{fmt, io};
 use futures_util::future::LocalBoxFuture;
 use tokio::runtime::{Builder, Runtime};
 
-use crate::base::defaults::Defaults;
 use crate::base::limits::{TEST_EXPECT_TIMEOUT, TEST_LIMIT};
 use crate::base::rng::{Given, Rng};
 use crate::base::time;
@@ -109,11 +108,6 @@ impl TestKitBuilder {
         self
     }
 
-    #[doc(hidden)]
-    pub fn by_hand(self) -> Self {
-        self.manual_stepping()
-    }
-
     /// Serializes and deserializes every message to a `remote` actor or grain, and its reply, as if
     /// it were sent to another node.
     ///
@@ -122,11 +116,6 @@ impl TestKitBuilder {
     pub fn always_serialize(mut self) -> Self {
         self.always_serialize = true;
         self
-    }
-
-    #[doc(hidden)]
-    pub fn always_serialise(self) -> Self {
-        self.always_serialize()
     }
 
     /// Uses the real clock instead of virtual time, for tests that wait for sockets, processes or
@@ -149,21 +138,11 @@ impl TestKitBuilder {
         self
     }
 
-    #[doc(hidden)]
-    pub fn patience(self, expect_timeout: Duration) -> Self {
-        self.expect_timeout(expect_timeout)
-    }
-
     /// Captures logs from the test's thread for [`TestKit::expect_log`]. Captured logs do not reach
     /// other subscribers.
     pub fn capture_logs(mut self) -> Self {
         self.capture_logs = true;
         self
-    }
-
-    /// Selects a version of the default behaviors. Pass the same one as in the program under test.
-    pub fn defaults(self, defaults: Defaults) -> Self {
-        self.system(move |system| system.defaults(defaults))
     }
 
     /// Configures the test's actor system. By default it is seeded and has no watchdog.

@@ -101,11 +101,6 @@ impl TestKit {
         self.shared.expect_timeout
     }
 
-    #[doc(hidden)]
-    pub fn patience(&self) -> Duration {
-        self.expect_timeout()
-    }
-
     /// Spawns an actor in the test's system. See [`ActorSystem::spawn`].
     pub fn spawn<A: Actor>(&self, actor: A) -> SpawnOf<'static, A, Once<A>> {
         self.system().spawn(actor)

@@ -116,8 +116,7 @@ pub use stream::{SinkProbe, SourceProbe};
 /// ```
 ///
 /// # Panics
-/// Panics if the test panics, gets stuck, or takes longer than
-/// [one minute](crate::base::limits::TEST_LIMIT).
+/// Panics if the test panics, gets stuck, or takes longer than one minute.
 pub fn run<R>(test: impl AsyncFnOnce(TestKit) -> R) -> R {
     TestKit::builder().run(test)
 }

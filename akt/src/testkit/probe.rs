@@ -35,8 +35,8 @@ impl<M: fmt::Debug> Item<M> {
 /// and releases its name.
 ///
 /// Each expectation consumes the next message, waiting if necessary, and panics if it does not
-/// match. The default timeout is [3 seconds](crate::base::limits::TEST_EXPECT_TIMEOUT) on the
-/// test's clock, which elapses instantly in virtual time.
+/// match. The default timeout is 3 seconds on the test's clock, which elapses instantly in virtual
+/// time.
 ///
 /// ```
 /// use std::time::Duration;

@@ -5,7 +5,6 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::actor::{Actor, AskError, Call, WireProtocol};
-use crate::base::defaults::Defaults;
 use crate::persistence::store::{EntityId, Write};
 use crate::persistence::{Durable, EventSourced, MemoryStore, Store, format};
 use crate::system::ActorSystem;
@@ -14,7 +13,6 @@ use crate::system::ActorSystem;
 pub(super) struct Stage<A> {
     pub(super) factory: Box<dyn Fn() -> A + Send>,
     pub(super) key: Arc<dyn Any + Send + Sync>,
-    pub(super) defaults: Defaults,
     pub(super) store: MemoryStore,
 }
 
@@ -23,7 +21,6 @@ impl<A: Actor> Stage<A> {
         Self {
             factory: Box::new(factory),
             key: Arc::new(()),
-            defaults: Defaults::default(),
             store: MemoryStore::without_retention(),
         }
     }
@@ -46,7 +43,6 @@ impl<A: Actor> Stage<A> {
             .expect("failed to store the given data");
 
         let system = ActorSystem::builder("scenario")
-            .defaults(self.defaults)
             .store(self.store.clone())
             .start()
             .expect("failed to start a system");
@@ -94,12 +90,6 @@ impl<A: Actor + Durable + EventSourced> Scenario<A> {
     /// Sets the value of `ctx.key()`.
     pub fn key(mut self, key: impl Any + Send + Sync) -> Self {
         self.stage.key = Arc::new(key);
-        self
-    }
-
-    /// Selects the version of the defaults, which decides whether an `Err` commits.
-    pub fn defaults(mut self, defaults: Defaults) -> Self {
-        self.stage.defaults = defaults;
         self
     }
 

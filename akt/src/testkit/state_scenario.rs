@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use super::scenario::Stage;
 use crate::actor::{Actor, AskError, Call};
-use crate::base::defaults::Defaults;
 use crate::persistence::store::Snapshot;
 use crate::persistence::{Durable, Store, format};
 
@@ -69,12 +68,6 @@ impl<A: Actor + Durable> StateScenario<A> {
     /// Sets the value of `ctx.key()`.
     pub fn key(mut self, key: impl Any + Send + Sync) -> Self {
         self.stage.key = Arc::new(key);
-        self
-    }
-
-    /// Selects the version of the defaults, which decides whether an `Err` commits.
-    pub fn defaults(mut self, defaults: Defaults) -> Self {
-        self.stage.defaults = defaults;
         self
     }
 

@@ -85,11 +85,6 @@ impl TestKit {
         self.system().dispatcher().resume();
     }
 
-    #[doc(hidden)]
-    pub fn let_go(&self) {
-        self.resume()
-    }
-
     async fn turn(&self, address: usize) {
         self.system().dispatcher().run_one(address);
         self.settle().await;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use akt::actor::{MailboxKind, MessageContext, Overflow};
-use akt::base::catch_up::MissedTickPolicy;
 use akt::prelude::*;
+use akt::system::MissedTickPolicy;
 use akt_tests::support::{
     GateRef, Latch, Log, gate, in_virtual_time, on_every_runtime, pass, settle, soon, until,
 };

@@ -1,9 +1,10 @@
 //! The state stack, and stash overflow.
 
 use akt::actor::DeadLetterReason;
-use akt::base::limits::BEHAVIOR_STACK;
 use akt::prelude::*;
 use akt_tests::support::{Log, on_every_runtime, soon};
+
+use crate::limits::BEHAVIOR_STACK;
 
 /// Reads in one state, writes in another, and asks for a password in between.
 #[actor(states(Reading, Writing, Asking), stash = 1)]

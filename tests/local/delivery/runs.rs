@@ -3,7 +3,6 @@
 use std::sync::mpsc::channel;
 use std::time::Duration;
 
-use akt::base::limits::{DELIVERY_MEMORY, DELIVERY_WINDOW_MAX};
 use akt::pattern::delivery::{Delivery, DeliveryFault, Producer};
 use akt::prelude::*;
 use akt_tests::support::{
@@ -11,6 +10,7 @@ use akt_tests::support::{
 };
 
 use super::{DepotRef, Parcel, Plan, depot, parcel};
+use crate::limits::{DELIVERY_MEMORY, DELIVERY_WINDOW_MAX};
 
 /// Starts an incarnation of the producer `p`.
 async fn run(system: &ActorSystem, depot: &DepotRef) -> Producer<Parcel> {

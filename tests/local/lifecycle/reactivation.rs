@@ -174,7 +174,7 @@ fn reactivation_backlog_is_bounded_with_backpressure() {
 
 /// Fills the queue of an actor under construction. Its capacity is `set` or the default.
 fn bound_holds(set: Option<usize>) {
-    let bound = set.unwrap_or(akt::base::limits::REACTIVATION_WAITING);
+    let bound = set.unwrap_or(crate::limits::REACTIVATION_WAITING);
     threads(2).wait(async {
         let system = ActorSystem::new("test").unwrap();
         let world = World::default();

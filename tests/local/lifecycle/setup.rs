@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::cron::Cron;
 use akt::prelude::*;
 use akt_tests::support::{
@@ -98,7 +97,6 @@ fn subscribe(ctx: &mut Ctx<Office>, mailer: &MailerRef) {
 }
 
 struct World {
-    defaults: Defaults,
     system: ActorSystem,
     mailer: MailerRef,
     log: Log,
@@ -139,29 +137,25 @@ async fn stop(office: &OfficeRef) {
     office.stopped().await;
 }
 
-fn with_each_version(test: impl AsyncFn(&World)) {
+fn in_world(test: impl AsyncFn(&World)) {
     quiet_planned_panics();
-    for defaults in [Defaults::V1, Defaults::V2] {
-        virtual_time().wait(async {
-            let builder = ActorSystem::builder("test").defaults(defaults);
-            let system = builder.start().unwrap();
-            let log = Log::default();
-            let mailer = system.spawn(Mailer(log.clone())).await.unwrap();
-            let world = World {
-                defaults,
-                system,
-                mailer,
-                log,
-            };
-            test(&world).await;
-            world.system.shutdown().await;
-        });
-    }
+    virtual_time().wait(async {
+        let system = ActorSystem::new("test").unwrap();
+        let log = Log::default();
+        let mailer = system.spawn(Mailer(log.clone())).await.unwrap();
+        let world = World {
+            system,
+            mailer,
+            log,
+        };
+        test(&world).await;
+        world.system.shutdown().await;
+    });
 }
 
 #[test]
 fn what_a_handler_sets_up_outlives_restarts_and_the_actor() {
-    with_each_version(async |world| {
+    in_world(async |world| {
         let office = world.office(None, |_, _| ()).await;
         office
             .run(|ctx, mailer| each_second(ctx, mailer))
@@ -177,7 +171,7 @@ fn what_a_handler_sets_up_outlives_restarts_and_the_actor() {
 
 #[test]
 fn hook_does_not_replace_an_equal_schedule_of_a_handler() {
-    with_each_version(async |world| {
+    in_world(async |world| {
         let office = world
             .office(None, |ctx, mailer| each_second(ctx, mailer))
             .await;
@@ -192,7 +186,7 @@ fn hook_does_not_replace_an_equal_schedule_of_a_handler() {
 
 #[test]
 fn started_hook_owns_its_schedule_but_not_that_of_an_actor_that_it_asks() {
-    with_each_version(async |world| {
+    in_world(async |world| {
         let asker = world
             .system
             .spawn(Asker(world.mailer.clone()))
@@ -201,8 +195,7 @@ fn started_hook_owns_its_schedule_but_not_that_of_an_actor_that_it_asks() {
         settle().await;
         asker.stop();
         asker.stopped().await;
-        let expected = if world.defaults == Defaults::V1 { 6 } else { 3 };
-        assert_eq!(world.in_three_seconds("mail").await, expected);
+        assert_eq!(world.in_three_seconds("mail").await, 3);
     });
 }
 
@@ -211,7 +204,7 @@ fn started_hook_owns_its_schedule_but_not_that_of_an_actor_that_it_asks() {
 fn detached_stream_outlives_the_actor_that_ran_it() {
     use akt::stream::{Source, sink};
 
-    with_each_version(async |world| {
+    in_world(async |world| {
         let hook: Script = |ctx, mailer| {
             let mailer = mailer.clone();
             let mails = Source::tick(SECOND).map(move |_| mailer.mail().tell().unwrap());
@@ -224,8 +217,8 @@ fn detached_stream_outlives_the_actor_that_ran_it() {
 }
 
 #[test]
-fn what_the_hook_does_not_set_up_again_ends_only_under_v2() {
-    with_each_version(async |world| {
+fn what_the_hook_does_not_set_up_again_ends() {
+    in_world(async |world| {
         let hook: Script = |ctx, mailer| {
             if ctx.restarts() == 0 {
                 each_second(ctx, mailer);
@@ -233,15 +226,14 @@ fn what_the_hook_does_not_set_up_again_ends_only_under_v2() {
             }
         };
         crash(&world.office(None, hook).await).await;
-        let live = usize::from(world.defaults == Defaults::V1);
-        assert_eq!(world.in_three_seconds("mail").await, 3 * live);
-        assert_eq!(world.system.events().subscribers::<u32>(), live);
+        assert_eq!(world.in_three_seconds("mail").await, 0);
+        assert_eq!(world.system.events().subscribers::<u32>(), 0);
     });
 }
 
 #[test]
 fn hook_that_first_looks_for_its_named_schedule_keeps_one() {
-    with_each_version(async |world| {
+    in_world(async |world| {
         let hook: Script = |ctx, mailer| {
             let scheduler = ctx.system().scheduler();
             if scheduler.find("mail").is_none() {
@@ -256,7 +248,7 @@ fn hook_that_first_looks_for_its_named_schedule_keeps_one() {
 
 #[test]
 fn hook_that_panics_leaves_no_second_schedule() {
-    with_each_version(async |world| {
+    in_world(async |world| {
         let hook: Script = |ctx, mailer| {
             each_second(ctx, mailer);
             assert!(ctx.restarts() != 1, "planned");
@@ -269,7 +261,7 @@ fn hook_that_panics_leaves_no_second_schedule() {
 
 #[test]
 fn event_during_a_restart_arrives_once() {
-    with_each_version(async |world| {
+    in_world(async |world| {
         let latch = Latch::default();
         latch.open(1);
         let office = world.office(Some(latch.clone()), subscribe).await;
@@ -286,7 +278,7 @@ fn event_during_a_restart_arrives_once() {
 
 #[test]
 fn stream_is_dropped_before_the_next_start_hook() {
-    with_each_version(async |world| {
+    in_world(async |world| {
         let office = world.office(None, |_, _| ()).await;
         office.hold().await.unwrap();
         crash(&office).await;
@@ -301,7 +293,7 @@ fn cron_timer_ticks_until_one_that_never_fires_replaces_it() {
         ctx.timer("cron").cron(&cron, |me| me.tick());
     }
 
-    with_each_version(async |world| {
+    in_world(async |world| {
         let office = world.office(None, |ctx, _| set("* * * * * *", ctx)).await;
         for _ in 0..100 {
             pass(SECOND / 10).await;

@@ -276,14 +276,11 @@ fn baggage_is_bounded_in_entries_and_in_bytes() {
     for number in 0..1000 {
         context = context.with(number.to_string(), "x");
     }
-    assert_eq!(
-        context.baggage().count(),
-        akt::base::limits::BAGGAGE_ENTRIES
-    );
+    assert_eq!(context.baggage().count(), crate::limits::BAGGAGE_ENTRIES);
     let context = context.with("0", "y");
     assert_eq!(context.get("0"), Some("y"), "what is there can be changed");
 
-    const BYTES: usize = akt::base::limits::BAGGAGE_BYTES;
+    const BYTES: usize = crate::limits::BAGGAGE_BYTES;
     let full = MessageContext::new().with("key", "x".repeat(BYTES - 3));
     assert_eq!(full.get("key").map(str::len), Some(BYTES - 3));
     let full = full.with("a", "");

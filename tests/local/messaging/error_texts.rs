@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use akt::actor::{NotLocal, NotRouted, SendFault};
-use akt::cluster::{Cluster, JoinError};
+use akt::cluster::JoinError;
 use akt::grain::GrainsError;
 use akt::prelude::*;
 use akt::remote::{IdentityError, LookupError, RefusalReason, RemoteError};
@@ -198,10 +198,7 @@ fn remote_errors_suggest_a_fix() {
         JoinError::NameTooLong { bytes: 2, limit: 1 },
         JoinError::ShutDown,
     ]);
-    check_all([
-        GrainsError::DuplicateKind { name: "bank.Clerk" },
-        GrainsError::AlreadyRunning,
-    ]);
+    check(&GrainsError::DuplicateKind { name: "bank.Clerk" });
 }
 
 #[actor]
@@ -229,8 +226,8 @@ async fn runtime_errors_suggest_a_fix() -> Result<(), Box<dyn Error>> {
     let elsewhere = system.grain::<Kiosk>(1);
     let refused = watcher.watch_elsewhere(elsewhere).await;
     check(&refused.expect_err("a grain may be elsewhere"));
-    let alone = Cluster::single_node(&system);
-    let few = alone.wait_for_members(2, Duration::ZERO).await;
+    let node = akt_tests::nodes::alone("texts").start().await?;
+    let few = node.cluster().wait_for_members(2, Duration::ZERO).await;
     check(&few.expect_err("nobody else is there"));
     Ok(())
 }

@@ -4,7 +4,6 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use akt::actor::{DeadLetterReason, MessageContext, NotLocal, SendFault};
-use akt::cluster::Cluster;
 use akt::pattern::router::Router;
 use akt::prelude::*;
 use akt::testkit;
@@ -432,9 +431,9 @@ impl Page {
 
 #[test]
 fn grains_and_routers_are_narrowed_like_actors() {
-    in_virtual_time(|system| async move {
-        let grains = Grains::builder(&Cluster::single_node(&system)).register::<Page>();
-        let _grains = grains.start().unwrap();
+    let kit = testkit::TestKit::builder().grain::<Page>();
+    kit.run(async |kit| {
+        let system = kit.system().clone();
         let page: LedgerRef = system.grain::<Page>(7).narrow();
         assert_eq!(page.post(3).await, Ok(3));
         assert_eq!(system.grain::<Page>(7).total().await, Ok(3));

@@ -151,7 +151,7 @@ fn default_timeout_applies() {
             (all.missing.as_slice(), all.ended),
             (&[0][..], AggregateOutcome::Deadline)
         );
-        assert_eq!(start.elapsed(), akt::base::limits::AGGREGATE_WITHIN);
+        assert_eq!(start.elapsed(), crate::limits::AGGREGATE_WITHIN);
     });
 }
 

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use akt::base::limits::THROTTLE_TIMER_SLACK;
 use akt::pattern::throttle::{Throttle, ThrottleConfigError, ThrottleError};
 use akt_tests::support::{Log, in_virtual_time, pass, settle, task};
 use tokio::time::Instant;
 
 use super::{MS, SECOND, gone, moody, since};
+use crate::limits::THROTTLE_TIMER_SLACK;
 
 #[test]
 fn callers_get_the_burst_at_once_and_then_the_rate() {

@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use akt::actor::{DeadLetter, DeadLetterReason};
-use akt::base::limits::{TOPIC_PATTERNS, TOPICS};
 use akt::pattern::topic::{Topic, TopicError};
 use akt::prelude::*;
 use akt_tests::support::{
     Latch, Log, Wait, on_every_runtime, one_thread, soon, task, thread, until,
 };
+
+use crate::limits::{TOPIC_PATTERNS, TOPICS};
 
 #[message]
 #[derive(Debug, Clone, PartialEq)]

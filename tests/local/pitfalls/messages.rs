@@ -6,10 +6,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use akt::actor::{MailboxKind, SendFault};
-use akt::base::limits::BEHAVIOR_STACK;
 use akt::pattern::router::Router;
 use akt::prelude::*;
 use akt_tests::support::{Latch, Seeded, on_every_runtime, soon, task};
+
+use crate::limits::BEHAVIOR_STACK;
 
 const ROUNDS: u64 = if cfg!(akt_sanitize) { 50 } else { 500 };
 

@@ -69,7 +69,7 @@ async fn error_of_a_tell_is_reported_once_for_each_handler() {
     }
 }
 
-#[grain(key = u64, name = "warnings.Order", idle = "1m", durable(discard_on_error))]
+#[grain(key = u64, name = "warnings.Order", idle = "1m", durable)]
 #[derive(Default)]
 struct Order {
     is_paid: bool,

@@ -7,7 +7,6 @@ use std::task::Poll;
 use std::time::Duration;
 
 use akt::actor::{DeadLetterReason, SendFault};
-use akt::base::limits::ROUTER_POLL_INTERVAL;
 use akt::pattern::router::{PoolBuilder, Router};
 use akt::prelude::*;
 use akt_tests::support::{in_virtual_time, on_every_runtime, pass, settle, soon, task};
@@ -15,6 +14,7 @@ use tokio::time::Instant;
 
 use super::Answer::{Never, Ok as Answers};
 use super::{Shop, Worker, hold_all};
+use crate::limits::ROUTER_POLL_INTERVAL;
 
 const MS: Duration = Duration::from_millis(1);
 const HOUR: Duration = Duration::from_secs(3600);

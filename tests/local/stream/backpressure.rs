@@ -1,8 +1,8 @@
 //! Bounded prefetch and overflow strategies.
 
-use akt::base::limits::STREAM_BUFFER;
 use akt::stream::{ErrorKind, Overflow};
 
+use crate::limits::STREAM_BUFFER;
 use crate::stream::model::CASES;
 use crate::stream::support::*;
 

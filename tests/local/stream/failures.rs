@@ -4,11 +4,11 @@ use std::num::TryFromIntError;
 use std::time::Duration;
 
 use akt::base::backoff::Backoff;
-use akt::base::limits::STREAM_STABLE_AFTER;
 use akt::pattern::retry::RetryPolicy;
 use akt::stream::{ErrorKind, Flow, Overflow, Source};
 use akt_tests::support::{Bomb, Log};
 
+use crate::limits::STREAM_STABLE_AFTER;
 use crate::stream::model::CASES;
 use crate::stream::support::*;
 

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use akt::base::limits::SHUTDOWN_TIMEOUT;
 use akt::stream::{Error, ErrorKind, Source, sink};
 use akt::testkit::TestKit;
 use akt_tests::support::until;
 use futures_util::{StreamExt, TryStreamExt};
 use tracing::Level;
 
+use crate::limits::SHUTDOWN_TIMEOUT;
 use crate::stream::model::CASES;
 use crate::stream::support::*;
 

@@ -9,6 +9,8 @@ use akt_tests::support::{
     thread, until, virtual_time,
 };
 
+use crate::limits::SHUTDOWN_TIMEOUT;
+
 #[actor]
 struct Guest {
     log: Log,
@@ -154,7 +156,8 @@ fn actor_exceeding_shutdown_timeout_is_killed() {
         system.spawn(quick).await.unwrap();
         let report = soon(system.shutdown()).await;
         assert_eq!((report.killed, report.stuck), (1, 0));
-        assert!(report.took >= Duration::from_secs(3) && report.took < Duration::from_secs(4));
+        // The timeout passes once for the accepted work, and once for the stop.
+        assert_eq!(report.took.as_secs(), 3 + 3);
         assert_eq!(log.all(), ["future dropped"]);
         assert_eq!(quick_log.all(), ["guest stopped"]);
         assert_eq!(wait.await, Err(AskError::NoReply));
@@ -335,23 +338,30 @@ fn panicking_or_hanging_hook_does_not_block_shutdown() {
 }
 
 #[test]
-fn an_actor_is_spawned_by_a_handler_while_the_system_stops() {
-    in_virtual_time(|system| async move {
-        let (actor, log, latch) = guest();
-        let guest = system.spawn(actor).await.unwrap();
-        let wait = task(guest.wait().into_future());
-        latch.reached().await;
-        let child = task(guest.child().into_future());
-        settle().await;
-        let shutdown = task({
-            let system = system.clone();
-            async move { system.shutdown().await }
+fn queued_handler_spawns_an_actor_until_the_wait_for_accepted_work_ends() {
+    let too_late = SHUTDOWN_TIMEOUT + Duration::from_secs(1);
+    for (delay, spawned, stops) in [
+        (Duration::ZERO, Ok(true), 2),
+        (too_late, Err(AskError::Stopped), 1),
+    ] {
+        in_virtual_time(|system| async move {
+            let (actor, log, latch) = guest();
+            let guest = system.spawn(actor).await.unwrap();
+            let wait = task(guest.wait().into_future());
+            latch.reached().await;
+            let child = task(guest.child().into_future());
+            settle().await;
+            let shutdown = task({
+                let system = system.clone();
+                async move { system.shutdown().await }
+            });
+            settle().await;
+            pass(delay).await;
+            latch.open(1);
+            assert_eq!(soon(shutdown).await.killed, 0);
+            wait.await.unwrap();
+            assert_eq!(child.await, spawned);
+            assert_eq!(log.count("guest stopped"), stops);
         });
-        settle().await;
-        latch.open(1);
-        assert_eq!(soon(shutdown).await.killed, 0);
-        wait.await.unwrap();
-        assert_eq!(child.await, Err(AskError::Stopped));
-        assert_eq!(log.count("guest stopped"), 1);
-    });
+    }
 }

@@ -399,7 +399,8 @@ fn the_report_names_the_actors_that_did_not_stop_in_time() {
             .collect();
         assert_eq!(late, ["/user/parent", "/user/parent/child"]);
         assert_eq!((report.killed, report.stuck), (1, 0));
-        assert_eq!(report.took.as_secs(), 4);
+        // The deadline passes once for the accepted work, and once for the stop.
+        assert_eq!(report.took.as_secs(), 4 + 4);
         assert_eq!(wait.await, Err(AskError::NoReply));
         let table = report.to_string();
         assert!(

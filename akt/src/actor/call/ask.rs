@@ -129,7 +129,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// be handled. Nothing is sent until the call is awaited.
     ///
     /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend. For a grain on
-    /// this node, `limit` replaces the default timeout of [`Defaults::V2`](crate::Defaults::V2).
+    /// this node, `limit` replaces the default timeout, which is the same as that of a remote ask.
     ///
     /// A durable grain skips an ask that has timed out in its mailbox. Under overload, it refuses the
     /// ask earlier, with [`SendFault::Overloaded`](crate::actor::SendFault::Overloaded).

@@ -140,9 +140,8 @@ impl MessageContext {
 
     /// Adds a baggage entry, replacing any with the same key.
     ///
-    /// Baggage accompanies every message, so it is limited to [`BAGGAGE_ENTRIES`] entries and
-    /// [`BAGGAGE_BYTES`] of keys and values. An entry over the limit is dropped, along with the one
-    /// it would replace.
+    /// Baggage accompanies every message, so it is limited to 64 entries and 8 KiB of keys and
+    /// values. An entry over the limit is dropped, along with the one it would replace.
     #[must_use]
     pub fn with(mut self, key: impl Into<Arc<str>>, value: impl Into<Arc<str>>) -> Self {
         let key = key.into();
@@ -164,8 +163,7 @@ impl MessageContext {
         self
     }
 
-    /// Sets the trace, such as a W3C `traceparent` value. A value longer than [`BAGGAGE_BYTES`] is
-    /// dropped.
+    /// Sets the trace, such as a W3C `traceparent` value. A value longer than 8 KiB is dropped.
     #[must_use]
     pub fn with_trace(mut self, trace: impl Into<Arc<str>>) -> Self {
         let trace = Some(trace.into()).filter(|trace: &Arc<str>| trace.len() <= BAGGAGE_BYTES);
@@ -173,7 +171,7 @@ impl MessageContext {
         self
     }
 
-    /// Sets the W3C `tracestate` value. A value longer than [`BAGGAGE_BYTES`] is dropped.
+    /// Sets the W3C `tracestate` value. A value longer than 8 KiB is dropped.
     #[must_use]
     pub fn with_trace_state(mut self, state: impl Into<Arc<str>>) -> Self {
         Arc::make_mut(&mut self.inner).trace_state =
@@ -248,11 +246,6 @@ impl MessageContext {
         self.inner
             .deadline
             .is_some_and(|deadline| deadline <= time::now())
-    }
-
-    #[doc(hidden)]
-    pub fn is_late(&self) -> bool {
-        self.is_expired()
     }
 
     /// Returns the current context for work that starts later, which outlives the deadline.

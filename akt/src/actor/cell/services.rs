@@ -20,7 +20,6 @@ use crate::actor::refs::target::Activations;
 use crate::actor::spawn::naming::Declared;
 use crate::actor::spawn::options::Options;
 use crate::actor::store_error::StoreError;
-use crate::base::defaults::{Defaults, Switches};
 use crate::base::time::Instant;
 use crate::dispatch::task::TaskHandle;
 use crate::dispatch::{Fairness, Fire, Handle, Home, Pinned, TimerId};
@@ -333,11 +332,6 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Runs `work` so that references that it decodes belong to this system.
     fn enter(&self, work: &mut dyn FnMut()) {
         work();
-    }
-
-    /// Returns the default behaviors that the program has selected.
-    fn switches(&self) -> Switches {
-        Defaults::default().switches()
     }
 
     /// Returns `true` if messages to remote-capable actors are serialized even within the process.

@@ -6,8 +6,7 @@
 //!
 //! When the instance is replaced, what it owned is *retired*. The next start hooks [take over](take_retired)
 //! what they set up again, so that no tick or event is lost or repeated in between. The rest ends once the hooks
-//! have completed, and everything ends with the actor. Without the switch `ends_setup_with_instance`, only a
-//! takeover ends anything, because earlier releases let all of it outlive the actor.
+//! have completed, and everything ends with the actor.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -103,10 +102,6 @@ impl Turn<'_> {
         }
     }
 
-    fn ends_setup(&self) -> bool {
-        self.base().services().switches().ends_setup_with_instance
-    }
-
     /// Polls the current hook or handler. If it is a start hook, the instance owns what it sets up.
     #[inline]
     pub(super) fn with_setup<R>(&mut self, poll: impl FnOnce(&mut Self) -> R) -> R {
@@ -144,10 +139,8 @@ impl Turn<'_> {
         let Some(mut setup) = self.take_setup() else {
             return;
         };
-        if self.ends_setup() {
-            for owned in &mut setup.current {
-                contain(|| owned.retire());
-            }
+        for owned in &mut setup.current {
+            contain(|| owned.retire());
         }
         setup.retired.append(&mut setup.current);
         self.keep_setup(*setup);
@@ -158,22 +151,13 @@ impl Turn<'_> {
         let Some(mut setup) = self.take_setup() else {
             return;
         };
-        let mut retired = std::mem::take(&mut setup.retired);
-        if self.ends_setup() {
-            self.end_owned(retired);
-        } else {
-            // A later instance may still set it up again.
-            retired.retain(|owned| owned.is_live());
-            setup.current.append(&mut retired);
-        }
+        self.end_owned(std::mem::take(&mut setup.retired));
         self.keep_setup(*setup);
     }
 
     /// Ends everything, because the actor terminates.
     pub(super) fn end_setup(&mut self) {
-        if let Some(mut setup) = self.take_setup()
-            && self.ends_setup()
-        {
+        if let Some(mut setup) = self.take_setup() {
             setup.current.append(&mut setup.retired);
             self.end_owned(setup.current);
         }
@@ -182,11 +166,9 @@ impl Turn<'_> {
     /// Returns `true` if the actor's end would end something that its start hooks have set up.
     #[cfg(feature = "cluster")]
     pub(super) fn has_live_setup(&mut self) -> bool {
-        self.ends_setup()
-            && self
-                .work_if_any()
-                .and_then(|work| work.setup.as_ref())
-                .is_some_and(|setup| setup.current.iter().any(|owned| owned.is_live()))
+        self.work_if_any()
+            .and_then(|work| work.setup.as_ref())
+            .is_some_and(|setup| setup.current.iter().any(|owned| owned.is_live()))
     }
 
     fn end_owned(&self, all: Vec<Box<dyn Owned>>) {

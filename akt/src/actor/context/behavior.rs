@@ -32,7 +32,7 @@ impl<A: Actor> Ctx<A> {
     /// Switches to `state` and saves the current state for [`unbecome`](Self::unbecome).
     ///
     /// # Errors
-    /// Returns [`StackFull`] if [`BEHAVIOR_STACK`] states are already saved.
+    /// Returns [`StackFull`] if 64 states are already saved.
     pub fn become_stacked(&mut self, state: A::State) -> Result<(), StackFull> {
         let before = self.state_index();
         let states = &mut self.work().states;
@@ -66,8 +66,7 @@ impl<A: Actor> Ctx<A> {
     /// is stored, and is delivered to the next activation.
     ///
     /// # Errors
-    /// Returns the message if the stash is full. The default capacity is
-    /// [1024](crate::base::limits::STASH).
+    /// Returns the message if the stash is full. The default capacity is 1024.
     pub fn stash(
         &mut self,
         call: impl IntoMessage<A::Protocol>,
@@ -187,11 +186,6 @@ impl<'a, P: Protocol, T, E> Call<'a, P, T, E> {
         reply.passes(Handover::into_message(self.target().uid()));
         let (target, message) = self.into_parts_with(reply);
         Forward { target, message }
-    }
-
-    #[doc(hidden)]
-    pub fn answering(self, reply: Reply<T, E>) -> Forward<'a, P> {
-        self.reply_to(reply)
     }
 }
 

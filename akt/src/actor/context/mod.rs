@@ -360,10 +360,9 @@ impl<A> Ctx<A> {
     /// does not fail the actor, which may have moved on to other messages. The future is dropped on
     /// termination or restart.
     ///
-    /// Deferred replies, pipes and requests share a limit of
-    /// [1024](crate::base::limits::IN_FLIGHT), configurable with `#[actor(in_flight = …)]`. At the
-    /// limit, messages for such handlers wait in order and still use mailbox capacity. Other
-    /// messages are handled.
+    /// Deferred replies, pipes and requests share a limit of 1024, configurable with
+    /// `#[actor(in_flight = …)]`. At the limit, messages for such handlers wait in order and still
+    /// use mailbox capacity. Other messages are handled.
     pub fn detach<F, T, E>(&mut self, future: F, reply: Reply<T, E>)
     where
         F: Future<Output = Result<T, E>> + Send + 'static, // runs on any thread, so it can capture only `Send` values

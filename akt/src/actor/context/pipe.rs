@@ -302,8 +302,8 @@ where
 
     /// Starts the future. When it completes, `then` runs in the actor between messages.
     ///
-    /// At the in-flight limit ([1024](crate::base::limits::IN_FLIGHT) by default), the future is
-    /// dropped unpolled and the result is [`PipeError::TooMany`].
+    /// At the in-flight limit (1024 by default), the future is dropped unpolled and the result is
+    /// [`PipeError::TooMany`].
     pub fn then<D>(self, then: D) -> WaitId
     where
         D: FnOnce(&mut A, &mut Ctx<A>, Result<T, PipeError>) + Send + 'static,

@@ -19,7 +19,7 @@ struct ErrorWatch<T, E> {
     is_aliased_error: fn(&T) -> bool,
 }
 
-/// Makes an error in `reply` discard the step of `ticket`, if its actor asks for that.
+/// Makes an error in `reply` discard the step of `ticket`.
 pub(super) fn watch<T: Send + 'static, E: Send + 'static>(
     reply: &mut Reply<T, E>,
     ticket: &Ticket,

@@ -89,11 +89,8 @@ pub(crate) trait OutputGate: Any + Send + Sync {
     /// call has come in an envelope, whose reply the gate already holds.
     fn open_reply(&self) -> Option<HeldReply>;
 
-    /// Returns `true` if a handler's `Err` discards its changes, unless it has `commit_on_error`.
-    fn discards_on_error(&self) -> bool;
-
-    /// If errors [discard](Self::discards_on_error), lets one discard the running step, and returns `true`
-    /// unless a transaction does that. It must precede [`begin`](Gate::begin).
+    /// Lets the handler's `Err` discard the running step, and returns `true` unless a transaction does that.
+    /// It must precede [`begin`](Gate::begin).
     fn allow_discard(&self) -> bool;
 
     /// Fails if the running step is part of a transaction, and so must not wait for a recipient. That
@@ -162,14 +159,12 @@ pub(crate) struct StepInfo {
 pub(crate) enum Fact {
     /// A transaction's handler has changed timers or other work, so the step must write.
     ChangedCell,
-    /// The handler can return an error with the status 500 or 503, which discards the step whatever the
-    /// kind's options are. This must precede [`begin`](Gate::begin).
+    /// The handler can return an error with the status 500 or 503, which discards the step even with
+    /// `commit_on_error`. This must precede [`begin`](Gate::begin).
     HandlerMayFail,
     /// The handler has returned `Err`. If that discards the step, only the outputs that are held without
     /// its flag are sent.
     HandlerError,
-    /// This handler is returning `Err`, and does not declare that its changes should be committed.
-    FailedHandler(&'static str),
     /// A stored call waits for a behavior state, so later ones can overtake it.
     DeferredStoredCall,
     /// The handler of a stored call stashes a message that cannot be serialized.

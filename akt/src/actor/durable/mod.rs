@@ -73,9 +73,8 @@ pub struct Durability<A> {
     /// The persistence layer's `DurableOptions`.
     #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) options: &'static (dyn Any + Send + Sync),
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) has_transient_fields: bool,
-    /// The type itself asks for `discard_on_error`, whatever the system's defaults.
-    pub(crate) declares_discard: bool,
 }
 
 /// The types that a durable actor stores, for its schema lock and the schema check.

@@ -39,32 +39,6 @@ impl<'a, T: fmt::Debug> NoSchema<'a> for &SpanProbe<'a, T> {
 // Method resolution tries a mutable reference last.
 impl<'a, T> NoSchema<'a> for &mut SpanProbe<'a, T> {}
 
-/// Like [`SpanProbe`], but ignores redacted fields. Only kept for compatibility.
-#[derive(Debug)]
-pub struct ShowProbe<'a, T>(pub &'a T);
-
-impl<'a, T: fmt::Debug> ShowProbe<'a, T> {
-    /// Returns the argument for formatting.
-    #[must_use]
-    #[allow(
-        clippy::unnecessary_wraps,
-        reason = "the method of types that cannot be shown has the same form"
-    )]
-    pub fn shown(&self) -> Option<&'a dyn fmt::Debug> {
-        Some(self.0)
-    }
-}
-
-/// The fallback for types that are not `Debug`.
-pub trait NotShown {
-    /// Returns `None`.
-    fn shown(&self) -> Option<&'static dyn fmt::Debug> {
-        None
-    }
-}
-
-impl<T> NotShown for ShowProbe<'_, T> {}
-
 /// [`Implements::hides`](crate::actor::Implements::hides) of one protocol of an actor.
 pub type Hides<P> = fn(&P, usize) -> bool;
 

@@ -22,17 +22,6 @@ impl ErrorCounter {
     pub fn reply<T, E>(self, reply: Reply<T, E>, result: Result<T, E>) {
         if result.is_err() {
             note_error(self.0, reply.is_tell());
-            #[cfg(feature = "persistence")]
-            note_failed_step(self.0);
-        }
-        self.disarm();
-        reply.send(result);
-    }
-
-    /// Like [`reply`](Self::reply), for a handler with `commit_on_error`.
-    pub fn reply_and_commit<T, E>(self, reply: Reply<T, E>, result: Result<T, E>) {
-        if result.is_err() {
-            note_error(self.0, reply.is_tell());
         }
         self.disarm();
         reply.send(result);
@@ -72,16 +61,6 @@ fn note_error(method: &'static str, is_tell: bool) {
     count(method);
     if is_tell && let Some(actor) = current::actor() {
         actor.base().report_lost_error(method);
-    }
-}
-
-#[cfg(feature = "persistence")]
-#[cold]
-fn note_failed_step(method: &'static str) {
-    if let Some(ticket) = crate::actor::Ticket::current() {
-        ticket
-            .gate
-            .note(crate::actor::durable::Fact::FailedHandler(method));
     }
 }
 

@@ -93,6 +93,7 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Creates a reference that delivers to `target`.
     #[must_use]
+    #[doc(hidden)]
     pub fn from_target(target: Arc<dyn RefTarget<P>>) -> Self {
         Self {
             target: Target::Port(target),
@@ -298,7 +299,7 @@ impl<P: Protocol> ActorRef<P> {
     /// fail with `Stopped`.
     ///
     /// The actor checks for a stop between turns and after a handler that awaited, so a busy actor
-    /// may handle up to [`THROUGHPUT`](crate::base::limits::THROUGHPUT) more messages.
+    /// may finish its turn first, which by default is up to 32 messages.
     pub fn stop(&self) {
         self.end(StopKind::Stop);
     }
@@ -309,8 +310,7 @@ impl<P: Protocol> ActorRef<P> {
     /// If one never completes, the actor runs until [`stop`](Self::stop) is called. Later messages
     /// are left in the mailbox, and senders waiting for capacity fail with `Stopped`.
     ///
-    /// From [`Defaults::V2`](crate::Defaults::V2) on, the actor's children are then drained too.
-    /// Otherwise they are stopped.
+    /// The actor's children are then drained too.
     pub fn drain(&self) {
         self.end(StopKind::Drain);
     }

@@ -94,14 +94,9 @@ fn actor(text: &str) -> Option<Address> {
 
 fn grain(text: &str) -> Option<Address> {
     let (kind, key) = text.split_once(' ')?;
-    let byte = |pair: &[u8]| {
-        let pair = std::str::from_utf8(pair).ok()?;
-        let two = pair.len() == 2 && pair.bytes().all(|digit| digit.is_ascii_hexdigit());
-        two.then(|| u8::from_str_radix(pair, 16).ok())?
-    };
     Some(Address::Grain {
         kind: KindId(number(kind)?),
-        key: key.as_bytes().chunks(2).map(byte).collect::<Option<_>>()?,
+        key: hex::decode(key).ok()?,
     })
 }
 

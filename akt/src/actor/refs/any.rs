@@ -286,7 +286,11 @@ impl AnyRef {
     ///
     /// # Errors
     /// Returns the call and the reason it was rejected.
-    pub fn deliver_inbound(&self, call: InboundCall) -> Result<(), (SendFault, InboundCall)> {
+    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
+    pub(crate) fn deliver_inbound(
+        &self,
+        call: InboundCall,
+    ) -> Result<(), (SendFault, InboundCall)> {
         match self.base().delegate() {
             Some(pool) => pool.deliver(self, call),
             None => self.0.inbound(call),

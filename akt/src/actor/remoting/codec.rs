@@ -392,15 +392,12 @@ pub(crate) fn decode_into(message: &mut dyn AnyMessage, call: InboundCall, actor
     let method = call.method;
     let told = call.sink.is_none();
     call.checks_arguments = true;
-    let decoded = message
-        .decode(call)
-        .or_else(|mut rejected| match rejected.undecided.take() {
-            Some(unknown) => unknown.decide(rejected, message, actor),
-            None => Err(rejected),
-        });
-    let Err(rejected) = decoded else {
+    let Err(rejected) = message.decode(call) else {
         return true;
     };
+    if let Some(unknown) = &rejected.unknown_argument {
+        unknown.warn_once(actor);
+    }
     if told {
         let known = actor.vtable().method_name.and_then(|name| name(method));
         actor.undecodable(known.unwrap_or("of another build"));
@@ -543,34 +540,49 @@ impl InboundCall {
     ///
     /// # Errors
     /// Fails on a schema mismatch or invalid arguments.
-    pub fn open<R, A, T, E>(self, method: &'static Method) -> Result<(A, Reply<T, E>), RejectedCall>
+    pub fn open<R, A, T, E>(
+        mut self,
+        method: &'static Method,
+    ) -> Result<(A, Reply<T, E>), RejectedCall>
     where
         R: Codec<A> + Codec<Result<T, E>>,
         T: Send + 'static,
         E: Send + 'static,
     {
-        let mut call = match self.form {
-            Encoding::Archived => self,
-            Encoding::Named => self.check_arguments(method)?,
-        };
-        let ours = method_fingerprint::<R, A, T, E>(method);
-        let form = call.form;
-        let types = const { &MethodTypes::of::<R, A, Result<T, E>>() };
-        if form == Encoding::Archived && ours != call.fingerprint {
-            return Err(call.undecodable(Signature { method, types }, ours, None));
+        if self.form == Encoding::Named
+            && self.checks_arguments
+            && let Some(unknown) = UnknownArgument::find(&self.body, method)
+        {
+            return Err(self.with_unknown_argument(unknown));
         }
-        let arguments = match <R as Codec<A>>::open(&call.body, form, &method.arguments) {
+        let ours = method_fingerprint::<R, A, T, E>(method);
+        let form = self.form;
+        let types = const { &MethodTypes::of::<R, A, Result<T, E>>() };
+        if form == Encoding::Archived && ours != self.fingerprint {
+            return Err(self.undecodable(Signature { method, types }, ours, None));
+        }
+        let arguments = match <R as Codec<A>>::open(&self.body, form, &method.arguments) {
             Ok(arguments) => arguments,
             Err(error) => {
-                return Err(call.undecodable(Signature { method, types }, ours, Some(error)));
+                return Err(self.undecodable(Signature { method, types }, ours, Some(error)));
             }
         };
-        if call.is_from_outside()
+        if self.is_from_outside()
             && let Err(refusal) = <R as Codec<A>>::check(&arguments, &method.arguments)
         {
-            return Err(call.refused_by_check(method, &refusal));
+            return Err(self.refused_by_check(method, &refusal));
         }
-        Ok((arguments, call.take_reply::<R, T, E>()))
+        Ok((arguments, self.take_reply::<R, T, E>()))
+    }
+
+    #[cold]
+    fn with_unknown_argument(&mut self, unknown: UnknownArgument) -> RejectedCall {
+        RejectedCall {
+            sink: self.sink.take(),
+            fault: unknown.fault().into(),
+            expected: None,
+            unknown_argument: Some(Box::new(unknown)),
+        }
     }
 
     #[cold]
@@ -581,7 +593,7 @@ impl InboundCall {
             sink: self.sink.take(),
             fault: AskFault::Decode(refusal.to_string().into()),
             expected: None,
-            undecided: None,
+            unknown_argument: None,
         }
     }
 
@@ -623,7 +635,7 @@ impl InboundCall {
             sink: self.sink.take(),
             fault,
             expected: Some(expected),
-            undecided: None,
+            unknown_argument: None,
         }
     }
 
@@ -639,7 +651,7 @@ impl InboundCall {
             sink: self.sink.take(),
             fault,
             expected: None,
-            undecided: None,
+            unknown_argument: None,
         }
     }
 
@@ -649,7 +661,7 @@ impl InboundCall {
             sink: self.sink.take(),
             fault,
             expected: None,
-            undecided: None,
+            unknown_argument: None,
         }
         .reject();
     }
@@ -657,25 +669,16 @@ impl InboundCall {
 
 /// A remote call that cannot be handled, with the fault to send.
 pub struct RejectedCall {
-    pub(super) sink: Option<Box<dyn ReplySink>>,
+    sink: Option<Box<dyn ReplySink>>,
     fault: AskFault,
     /// Set if the method exists, but the arguments do not fit.
     #[allow(dead_code, reason = "only the schema check reads it")]
     pub(crate) expected: Option<Signature>,
-    /// Holds the call, if the actor may still handle it without one of its arguments.
-    undecided: Option<Box<UnknownArgument>>,
+    /// Set if the call sets an argument that the handler lacks.
+    unknown_argument: Option<Box<UnknownArgument>>,
 }
 
 impl RejectedCall {
-    pub(super) fn undecided(fault: SendFault, unknown: UnknownArgument) -> Self {
-        Self {
-            sink: None,
-            fault: fault.into(),
-            expected: None,
-            undecided: Some(Box::new(unknown)),
-        }
-    }
-
     /// Returns the fault instead of sending it.
     #[cfg(any(feature = "http", all(feature = "cluster", feature = "persistence")))]
     pub(crate) fn into_fault(self) -> AskFault {

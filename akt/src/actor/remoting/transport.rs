@@ -15,7 +15,6 @@ use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
 /// The method of calls that a durable actor unwraps, such as those with an idempotency key.
 pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
 /// Takes the place of a handler in the envelope that asks the call hook about reading a grain's events.
-/// Version 0.1.2 does not know it, and so refuses.
 #[cfg(any(feature = "cluster", feature = "persistence"))]
 pub(crate) const READ_EVENTS: MethodId = MethodId::of("akt.events");
 /// The method of a call that subscribes to a grain's changes or broadcasts.
@@ -27,8 +26,6 @@ pub(crate) const SUBSCRIBE: MethodId = MethodId::of("akt.live.subscribe");
 pub(crate) const SUBSCRIBER_FINGERPRINT: u32 = u32::MAX;
 /// The first byte of an envelope with an idempotency key. The call's method follows.
 pub(crate) const KEYED: u8 = 0;
-/// Replaces [`KEYED`] if the key must not be reused with other arguments.
-pub(crate) const KEYED_AND_CHECKED: u8 = 4;
 /// The first byte of an envelope whose call is part of a transaction. The method follows here too.
 pub(crate) const TRANSACTION: u8 = 5;
 /// The first byte of the envelope that makes a grain read its due records.
@@ -217,7 +214,7 @@ impl InboundCall {
     /// transaction.
     pub(crate) fn keyed_method(&self) -> Option<MethodId> {
         let (tag, rest) = self.body.split_first()?;
-        let has_call = matches!(*tag, KEYED | KEYED_AND_CHECKED | TRANSACTION);
+        let has_call = matches!(*tag, KEYED | TRANSACTION);
         let method = rest
             .first_chunk()
             .filter(|_| self.is_envelope() && has_call)?;

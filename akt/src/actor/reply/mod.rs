@@ -188,6 +188,7 @@ impl<T, E> Reply<T, E> {
 
     /// Creates a reply that sends its result to `port`.
     #[must_use]
+    #[doc(hidden)]
     pub fn to_port(port: Box<dyn ReplyPort<T, E>>) -> Self {
         let boxed = Box::into_raw(Box::new(BoxedPort {
             port,

@@ -147,17 +147,15 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
         self.given.get_or_insert_default()
     }
 
-    /// Sets the timeout for the `start` and `started` hooks, including on restarts. Defaults to [30
-    /// seconds](crate::base::limits::START_TIMEOUT). A hook that times out is dropped and counts as
-    /// failed.
+    /// Sets the timeout for the `start` and `started` hooks, including on restarts. Defaults to 30
+    /// seconds. A hook that times out is dropped and counts as failed.
     pub fn start_timeout(mut self, limit: Duration) -> Self {
         self.options().start_timeout = Some(limit);
         self
     }
 
-    /// Sets the timeout for the stop hook. Defaults to [5
-    /// seconds](crate::base::limits::STOP_TIMEOUT). On timeout, the hook is dropped, the event is
-    /// logged and the actor terminates.
+    /// Sets the timeout for the stop hook. Defaults to 5 seconds. On timeout, the hook is dropped,
+    /// the event is logged and the actor terminates.
     pub fn stop_timeout(mut self, limit: Duration) -> Self {
         self.options().stop_timeout = Some(limit);
         self
@@ -193,7 +191,7 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
     }
 
     /// Overrides the stash capacity, which covers `ctx.stash(…)` and messages waiting for another
-    /// state. Defaults to [1024](crate::base::limits::STASH).
+    /// state. Defaults to 1024.
     pub fn stash(mut self, messages: usize) -> Self {
         self.options().stash = Some(messages);
         self

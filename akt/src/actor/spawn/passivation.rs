@@ -23,8 +23,7 @@ impl<A: Actor, S: Source<A>> Spawn<'_, A, S> {
     /// # Delays
     /// An actor is not passivated while it has queued or stashed messages, children, or a pending
     /// handler, pipe, request or deferred reply, or while it is suspended. An overdue passivation
-    /// starts as soon as the last condition clears, or within [a
-    /// second](crate::base::limits::PASSIVATION_POLL_INTERVAL) after a deferred reply.
+    /// starts as soon as the last condition clears, or within a second after a deferred reply.
     ///
     /// # Late messages
     /// Messages that arrive after passivation begins become dead letters, and asks fail with

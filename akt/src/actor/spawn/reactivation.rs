@@ -688,10 +688,10 @@ impl<A: Actor> Spawn<'static, A, Factory<A>> {
     ///
     /// The references returned by the spawn and by `ActorSystem::find` stay valid across and
     /// between activations. At most one activation exists at a time. Messages sent during
-    /// passivation are handled in order by the next activation, and none is lost. Up to
-    /// [`REACTIVATION_WAITING`] messages can wait, unless [configured](Reactivated::max_waiting)
-    /// otherwise. Further messages are rejected as by a full mailbox, or wait for capacity if
-    /// passed to [`send`](crate::actor::Call::send).
+    /// passivation are handled in order by the next activation, and none is lost. Up to 1024
+    /// messages can wait, unless [configured](Reactivated::max_waiting) otherwise. Further messages
+    /// are rejected as by a full mailbox, or wait for capacity if passed to
+    /// [`send`](crate::actor::Call::send).
     ///
     /// If a later start fails for good, after any [`start_retries`](Self::start_retries), the waiting
     /// messages become dead letters, and the next message tries again. The same holds for a durable
@@ -747,16 +747,11 @@ impl<A: Actor> Spawn<'static, A, Factory<A>> {
 }
 
 impl<A: Actor> Reactivated<A> {
-    /// Sets how many messages can wait for the next activation. The default is
-    /// [1024](crate::base::limits::REACTIVATION_WAITING) and the minimum is 1.
+    /// Sets how many messages can wait for the next activation. The default is 1024 and the minimum
+    /// is 1.
     pub fn max_waiting(mut self, messages: usize) -> Self {
         self.max_waiting = messages.max(1);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn waiting_max(self, messages: usize) -> Self {
-        self.max_waiting(messages)
     }
 
     fn begin(self) -> Result<(Newcomer<A>, Started), SpawnError> {

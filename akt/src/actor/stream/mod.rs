@@ -29,8 +29,7 @@ use crate::base::limits::STREAM_CREDIT;
 /// A stream of serializable values works the same for a remote caller: each value arrives once, in
 /// order, with the same credit. If the connection is lost, the stream
 /// [fails](StreamError::Disconnected) and the sender sees it as dropped. The same happens if the
-/// caller gives up and reading does not begin within
-/// [`REMOTE_STREAM_CLAIM`](crate::base::limits::REMOTE_STREAM_CLAIM).
+/// caller gives up and reading does not begin within 30 seconds.
 ///
 /// A stream can be part of any message, including one sent to an actor. If the message is returned
 /// because serialization failed, its stream has failed too.
@@ -235,7 +234,7 @@ impl<T> Streaming<T> {
     }
 
     /// Creates a sender and a stream that buffers up to `credit` values, clamped between 1 and
-    /// [`STREAM_CREDIT`].
+    /// 65,536.
     #[must_use]
     pub fn channel(credit: usize) -> (StreamSender<T>, Self) {
         let credit = Arc::new(Semaphore::new(credit.clamp(1, STREAM_CREDIT)));
@@ -391,11 +390,6 @@ impl<T> StreamSender<T> {
             Err(TryAcquireError::NoPermits) => Err(TrySendError::NoCredit(value)),
             Err(TryAcquireError::Closed) => Err(TrySendError::Closed(value)),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn offer(&self, value: T) -> Result<(), TrySendError<T>> {
-        self.try_send(value)
     }
 
     fn push(&self, value: T, step: Option<Ticket>) {

@@ -51,11 +51,6 @@ impl Verdict {
             Err(_) => Self::Failure,
         }
     }
-
-    #[doc(hidden)]
-    pub fn of_answer<T, E>(answer: &Result<T, AskError<E>>) -> Self {
-        Self::from_reply(answer)
-    }
 }
 
 /// A state transition of a circuit breaker.

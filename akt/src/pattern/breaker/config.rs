@@ -116,22 +116,17 @@ impl BreakerBuilder {
     }
 
     /// Sets the fraction of failed calls in the window at which the circuit opens. Must be greater
-    /// than 0 and at most 1. Defaults to [`BREAKER_FAILURE_RATE`].
+    /// than 0 and at most 1. Defaults to 0.5.
     pub fn failure_rate(mut self, rate: f64) -> Self {
         self.config.failure_rate = rate;
         self
     }
 
     /// Sets the number of calls the window must contain before the failure rate applies. Defaults
-    /// to [`BREAKER_CALLS_MIN`].
+    /// to 10.
     pub fn min_calls(mut self, calls: u32) -> Self {
         self.config.min_calls = calls;
         self
-    }
-
-    #[doc(hidden)]
-    pub fn calls_min(self, calls: u32) -> Self {
-        self.min_calls(calls)
     }
 
     /// Also opens the circuit after this many consecutive failures, regardless of `min_calls`.
@@ -141,29 +136,27 @@ impl BreakerBuilder {
         self
     }
 
-    /// Sets how long an open circuit rejects calls. Defaults to [`BREAKER_OPEN`].
+    /// Sets how long an open circuit rejects calls. Defaults to 30 seconds.
     pub fn open_for(mut self, duration: Duration) -> Self {
         self.config.open_for = duration;
         self
     }
 
-    /// Sets the length of the sliding window and its number of buckets, at most
-    /// [`BREAKER_BUCKETS_MAX`]. Defaults to [`BREAKER_WINDOW`] and [`BREAKER_BUCKETS`].
+    /// Sets the length of the sliding window and its number of buckets, at most 1024. Defaults to
+    /// 60 seconds and 12 buckets.
     pub fn window(mut self, span: Duration, buckets: u32) -> Self {
         self.config.window = span;
         self.config.buckets = buckets;
         self
     }
 
-    /// Sets the maximum number of concurrent probes while half-open. Defaults to
-    /// [`BREAKER_PROBES`].
+    /// Sets the maximum number of concurrent probes while half-open. Defaults to 1.
     pub fn half_open_calls(mut self, calls: u32) -> Self {
         self.config.half_open_calls = calls;
         self
     }
 
-    /// Sets the number of successful probes that close the circuit. Defaults to
-    /// [`BREAKER_SUCCESSES`].
+    /// Sets the number of successful probes that close the circuit. Defaults to 1.
     pub fn half_open_successes(mut self, successes: u32) -> Self {
         self.config.half_open_successes = successes;
         self

@@ -31,7 +31,3 @@ pub use circuit::{Breaker, BreakerMetrics, BreakerTransition, Verdict};
 pub use config::{BreakerBuilder, BreakerConfigError};
 pub use error::BreakerError;
 pub use state::BreakerState;
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub use self::BreakerTransition as Change;

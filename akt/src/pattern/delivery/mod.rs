@@ -19,7 +19,7 @@
 //!
 //! Delivery is *exactly once* while neither side crashes. A confirmed message is not redelivered
 //! when the consumer actor restarts, nor when a durable producer restarts while the consumer still
-//! has its deduplication state ([`DELIVERY_MEMORY`](crate::base::limits::DELIVERY_MEMORY)).
+//! has its deduplication state (for 10 minutes after the producer is gone).
 //!
 //! After a crash, delivery is *at least once*: a message whose confirmation was not stored is
 //! redelivered. To deduplicate, store [`Delivery::id`] with the handler's effects. A message is
@@ -67,7 +67,7 @@
 //! `send` waits while [`window`](ProducerBuilder::window) messages are unconfirmed, so a slow
 //! consumer slows its producers. The consumer side buffers the same number, sharing their memory
 //! when both are in one process. A hung handler stalls delivery, unless it declares a timeout.
-//! Defaults are defined in [`base::limits`](crate::base::limits).
+//! The builders' methods state the defaults, and `docs/limits.md` in the repository lists the limits.
 //!
 //! # Implementation
 //!

@@ -29,24 +29,20 @@ pub struct WorkPoolBuilder<M> {
 }
 
 impl<M: Send + Sync + 'static> WorkPoolBuilder<M> {
-    /// Sets the maximum number of unconfirmed jobs, from 1 to
-    /// [`DELIVERY_WINDOW_MAX`](crate::base::limits::DELIVERY_WINDOW_MAX). Defaults to
-    /// [`DELIVERY_WINDOW`](crate::base::limits::DELIVERY_WINDOW).
+    /// Sets the maximum number of unconfirmed jobs, from 1 to 10,000. Defaults to 64.
     pub fn window(mut self, jobs: usize) -> Self {
         self.options.set_window(jobs);
         self
     }
 
     /// Sets how often a job may fail through [its own fault](super#attempts), across all workers
-    /// (at least 1). Defaults to
-    /// [`DELIVERY_ATTEMPTS`](crate::base::limits::DELIVERY_ATTEMPTS).
+    /// (at least 1). Defaults to 5.
     pub fn attempts(mut self, attempts: u32) -> Self {
         self.options.attempts = attempts.max(1);
         self
     }
 
-    /// Sets the backoff between attempts. Defaults to
-    /// [`DELIVERY_RETRY`](crate::base::limits::DELIVERY_RETRY).
+    /// Sets the backoff between attempts. Defaults to a delay that doubles from 100 ms to 10 s.
     pub fn retry(mut self, backoff: Backoff) -> Self {
         self.options.retry = backoff;
         self
@@ -190,8 +186,7 @@ impl<M: Send + Sync + 'static> WorkPool<M> {
         WorkPoolBuilder { options }
     }
 
-    /// Adds a worker with up to [`DELIVERY_DEMAND`](crate::base::limits::DELIVERY_DEMAND) jobs in
-    /// flight.
+    /// Adds a worker with up to 2 jobs in flight.
     ///
     /// Repeating the call has no effect. The worker is removed when it stops.
     ///

@@ -71,9 +71,8 @@ where
         self
     }
 
-    /// Sets the maximum number of unconfirmed messages buffered on each side, from 1 to
-    /// [`DELIVERY_WINDOW_MAX`](crate::base::limits::DELIVERY_WINDOW_MAX). Defaults to
-    /// [`DELIVERY_WINDOW`](crate::base::limits::DELIVERY_WINDOW).
+    /// Sets the maximum number of unconfirmed messages buffered on each side, from 1 to 10,000.
+    /// Defaults to 64.
     pub fn window(mut self, messages: usize) -> Self {
         self.options.set_window(messages);
         self
@@ -89,22 +88,20 @@ where
     }
 
     /// Sets how often a message may fail through [its own fault](super#attempts) (at least 1).
-    /// Later messages wait during retries.
-    /// Defaults to [`DELIVERY_ATTEMPTS`](crate::base::limits::DELIVERY_ATTEMPTS).
+    /// Later messages wait during retries. Defaults to 5.
     pub fn attempts(mut self, attempts: u32) -> Self {
         self.options.attempts = attempts.max(1);
         self
     }
 
-    /// Sets the backoff between attempts. Defaults to
-    /// [`DELIVERY_RETRY`](crate::base::limits::DELIVERY_RETRY).
+    /// Sets the backoff between attempts. Defaults to a delay that doubles from 100 ms to 10 s.
     pub fn retry(mut self, backoff: Backoff) -> Self {
         self.options.retry = backoff;
         self
     }
 
-    /// Sets the backoff for retransmitting unacknowledged messages. Defaults to
-    /// [`DELIVERY_RESEND`](crate::base::limits::DELIVERY_RESEND).
+    /// Sets the backoff for retransmitting unacknowledged messages. Defaults to a delay that
+    /// doubles from 500 ms to 10 s.
     pub fn resend(mut self, backoff: Backoff) -> Self {
         self.options.resend = backoff;
         self
@@ -159,20 +156,14 @@ where
         self
     }
 
-    /// Sets the maximum size of a [chunked](Self::chunked) message, from 1 KiB to [64
-    /// MiB](crate::base::limits::WIRE_MESSAGE_BYTES). Defaults to [16
-    /// MiB](crate::base::limits::DELIVERY_MESSAGE_BYTES).
+    /// Sets the maximum size of a [chunked](Self::chunked) message, from 1 KiB to 64 MiB. Defaults
+    /// to 16 MiB.
     ///
     /// Larger messages are returned to the sender. During reassembly, the consumer holds two copies
     /// in memory.
     pub fn max_message_size(mut self, bytes: usize) -> Self {
         self.max_message_size = bytes.clamp(DELIVERY_CHUNK_BYTES_MIN, WIRE_MESSAGE_BYTES);
         self
-    }
-
-    #[doc(hidden)]
-    pub fn message_max(self, bytes: usize) -> Self {
-        self.max_message_size(bytes)
     }
 
     /// Starts the producer, loading the durable queue, if any, and fencing the previous instance.

@@ -62,8 +62,7 @@ macro_rules! strategies {
             self.routing(Routing::ConsistentHash)
         }
 
-        /// Routes messages by key, limiting each routee to
-        /// [1.25](crate::base::limits::ROUTER_LOAD_FACTOR) times the mean load. See
+        /// Routes messages by key, limiting each routee to 1.25 times the mean load. See
         /// [`Routing::BoundedHash`].
         pub fn bounded_hash(self) -> Self {
             let factor = ROUTER_LOAD_FACTOR;
@@ -107,8 +106,8 @@ macro_rules! strategies {
             self
         }
 
-        /// Sets the number of points that each routee has on the hash ring, from 1 to 4096. Defaults
-        /// to [128](crate::base::limits::ROUTER_VIRTUAL_NODES).
+        /// Sets the number of points that each routee has on the hash ring, from 1 to 4096.
+        /// Defaults to 128.
         ///
         /// More points spread keys more evenly, but make adding or removing a routee slower.
         pub fn virtual_nodes(mut self, points: u32) -> Self {
@@ -134,17 +133,12 @@ macro_rules! strategies {
         }
 
         /// Sets the maximum number of pending scatter-gather or tail-chopping asks (at least 1).
-        /// Defaults to [65536](crate::base::limits::ROUTER_PENDING_ASKS).
+        /// Defaults to 65536.
         ///
         /// Further asks wait for capacity, as with a full mailbox.
         pub fn max_pending(mut self, asks: usize) -> Self {
             self.held = asks.clamp(1, Semaphore::MAX_PERMITS);
             self
-        }
-
-        #[doc(hidden)]
-        pub fn held_max(self, asks: usize) -> Self {
-            self.max_pending(asks)
         }
     };
 }
@@ -228,11 +222,10 @@ impl<A: Actor> PoolBuilder<A> {
     }
 
     /// Sets the limit and backoff for consecutive replacements of a routee that fails to start or
-    /// terminates within [10 s](crate::base::limits::ROUTER_STABLE_AFTER).
+    /// terminates within 10 s.
     ///
-    /// By default, a routee is replaced [10 times](crate::base::limits::ROUTER_REPLACEMENTS): first
-    /// immediately, then after [10 ms to 1 s](crate::base::limits::ROUTER_BACKOFF). After that, the
-    /// pool shrinks by one, and stops if that leaves it empty.
+    /// By default, a routee is replaced 10 times: first immediately, then after 10 ms to 1 s. After
+    /// that, the pool shrinks by one, and stops if that leaves it empty.
     pub fn replacements(mut self, times: u32, pauses: Backoff) -> Self {
         self.replacements = Replacements {
             limit: times,
@@ -246,9 +239,8 @@ impl<A: Actor> PoolBuilder<A> {
     ///
     /// # Errors
     ///
-    /// Fails if the name is invalid or taken, the size exceeds the
-    /// [limit](crate::base::limits::ROUTER_ROUTEES), or a routee fails to start. Routees that
-    /// already started are stopped.
+    /// Fails if the name is invalid or taken, the size exceeds the limit of 1024, or a routee fails
+    /// to start. Routees that already started are stopped.
     ///
     /// # Cancellation
     ///

@@ -101,13 +101,13 @@ impl<A: Actor> Router<A, Pool> {
     ///
     /// # Errors
     ///
-    /// Fails if `size` exceeds [`ROUTER_ROUTEES`], the router has stopped, or a routee fails to
-    /// start. Routees that did start stay in the pool.
+    /// Fails if `size` exceeds 1024, the router has stopped, or a routee fails to start. Routees
+    /// that did start stay in the pool.
     ///
     /// # Cancellation
     ///
     /// The resize still happens unless the future is dropped before its first poll or while the
-    /// [resize queue](crate::base::limits::ROUTER_RESIZES) is full.
+    /// queue of 16 resize requests is full.
     pub async fn resize(&self, size: usize) -> Result<(), RouterError> {
         let (answer, answered) = oneshot::channel();
         let sent = self.kind.resizes.send(Resize { size, answer }).await;
@@ -130,7 +130,7 @@ impl<A: Actor> Router<A, Group> {
     ///
     /// # Errors
     ///
-    /// Fails if the group already has [`ROUTER_ROUTEES`] routees or has stopped.
+    /// Fails if the group already has 1024 routees or has stopped.
     pub fn add(&self, routee: &A::Ref) -> Result<bool, RouterError> {
         let actor = routee.as_actor_ref();
         if self.core.tables.load().closed {

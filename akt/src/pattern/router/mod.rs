@@ -71,7 +71,3 @@ pub use event::{RouteeStats, RouterError, RouterEvent, RouterStats};
 pub use handle::{Group, Pool, Router};
 pub use slots::RouteeStopPolicy;
 pub use strategy::Routing;
-
-// Names from version 0.1.0.
-#[doc(hidden)]
-pub use self::RouteeStopPolicy as RouteeEnd;

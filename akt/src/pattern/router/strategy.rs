@@ -32,11 +32,10 @@ pub enum Routing {
     /// the owner's load exceeds `factor` times the mean.
     ///
     /// As with [`LeastMailbox`](Self::LeastMailbox), every send measures the load of all routees. A
-    /// routee with fewer than [16](crate::base::limits::ROUTER_LOAD_FLOOR) messages is never
-    /// considered overloaded. Each concurrent sender may exceed the bound by one message.
+    /// routee with fewer than 16 messages is never considered overloaded. Each concurrent sender
+    /// may exceed the bound by one message.
     BoundedHash {
-        /// The load factor. Values that are below 1 or not finite are treated as
-        /// [1.25](crate::base::limits::ROUTER_LOAD_FACTOR).
+        /// The load factor. Values that are below 1 or not finite are treated as 1.25.
         factor: f64,
     },
     /// Sends a copy to every routee. An ask returns the first successful reply, or the last failure

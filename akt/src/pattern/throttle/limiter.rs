@@ -141,7 +141,7 @@ impl Throttle {
     /// [`enforcing`](Self::enforcing).
     ///
     /// Timers have a resolution of 1 ms, or 15.6 ms on Windows. To sustain its rate, the throttle
-    /// may exceed the burst by the tokens that accrue in [`THROTTLE_TIMER_SLACK`].
+    /// may exceed the burst by the tokens that accrue in 2 ms (32 ms on Windows).
     ///
     /// # Errors
     ///
@@ -192,19 +192,13 @@ impl Throttle {
 
     /// Returns a handle to the same bucket that rejects calls when `callers` are already waiting.
     ///
-    /// The default is [`THROTTLE_WAITING`], and 0 disables waiting. All handles share one wait
-    /// queue.
+    /// The default is 1024, and 0 disables waiting. All handles share one wait queue.
     #[must_use]
     pub fn max_waiting(&self, callers: usize) -> Self {
         Self {
             max_waiting: callers,
             ..self.clone()
         }
-    }
-
-    #[doc(hidden)]
-    pub fn waiting_max(&self, callers: usize) -> Self {
-        self.max_waiting(callers)
     }
 
     /// Takes a token without waiting.

@@ -22,8 +22,8 @@ impl ActorSystem {
     ///
     /// # Errors
     ///
-    /// Fails if the name is invalid or there are [too many](crate::base::limits::TOPICS) topics of
-    /// this type.
+    /// Fails if the name is invalid or there are [too
+    /// many](crate::system::ActorSystemBuilder::max_topics) topics of this type.
     pub fn topic<M: Clone + Send + 'static>(&self, name: &str) -> Result<Topic<M>, TopicError> {
         Topic::new(self, Topics::of(self), name, None)
     }
@@ -228,8 +228,8 @@ impl<M: Clone + Send + 'static> Topic<M> {
     ///
     /// # Errors
     ///
-    /// Fails if there are [too many](crate::base::limits::TOPIC_SUBSCRIBERS) subscribers or the
-    /// system has shut down.
+    /// Fails if there are [too many](crate::system::ActorSystemBuilder::max_topic_subscribers)
+    /// subscribers or the system has shut down.
     pub fn subscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> Result<(), TopicError> {
         self.subscribe_recipient(actor.recipient())
     }
@@ -364,9 +364,10 @@ impl<M: Clone + Send + 'static> TopicPattern<M> {
     ///
     /// # Errors
     ///
-    /// Fails if the pattern has [too many](crate::base::limits::TOPIC_SUBSCRIBERS) subscribers,
-    /// there are [too many](crate::base::limits::TOPIC_PATTERNS) patterns, or the system has shut
-    /// down.
+    /// Fails if the pattern has [too
+    /// many](crate::system::ActorSystemBuilder::max_topic_subscribers) subscribers, there are [too
+    /// many](crate::system::ActorSystemBuilder::max_topic_patterns) patterns, or the system has
+    /// shut down.
     pub fn subscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> Result<(), TopicError> {
         self.subscribe_recipient(actor.recipient())
     }

@@ -17,9 +17,9 @@ type Outputs<T> = Vec<Arc<Sender<T>>>;
 impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// Sends each element to every output: `let [a, b] = source.broadcast()`.
     ///
-    /// The slowest output sets the pace once its [queue](crate::base::limits::STREAM_BUFFER) is
-    /// full, so read the outputs concurrently or drop them. The source is canceled when all are
-    /// dropped, and its failure reaches all of them.
+    /// The slowest output sets the pace once its queue of 512 elements is full, so read the outputs
+    /// concurrently or drop them. The source is canceled when all are dropped, and its failure
+    /// reaches all of them.
     pub fn broadcast<const N: usize>(self) -> [Source<T>; N]
     where
         T: Clone,

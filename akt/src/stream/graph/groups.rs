@@ -25,14 +25,14 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
     /// Runs the elements of each key through their own `flow`, and merges the results.
     ///
     /// A key beyond `max_keys` open substreams waits until those have read their queued elements.
-    /// If none ends, the stream fails with [`ErrorKind::TooManySubstreams`]. A substream with a full
-    /// [queue](crate::base::limits::STREAM_BUFFER) holds up the others. An upstream failure reaches
-    /// each substream after its elements, and ends the stream once all of them have ended.
+    /// If none ends, the stream fails with [`ErrorKind::TooManySubstreams`]. A substream with a
+    /// full queue of 512 elements holds up the others. An upstream failure reaches each substream
+    /// after its elements, and ends the stream once all of them have ended.
     ///
     /// If a flow ends early, it frees its place, and the remaining elements of its key are dropped
-    /// and [counted](crate::stream::StageMetrics::dropped). The latest [`STREAM_ENDED_KEYS`] such
-    /// keys are remembered, or `max_keys` if that is more; an older one gets a new flow. For keys
-    /// that return, such as sessions, use [`group_by_reopening`](Self::group_by_reopening).
+    /// and [counted](crate::stream::StageMetrics::dropped). The latest 65,536 such keys are
+    /// remembered, or `max_keys` if that is more; an older one gets a new flow. For keys that
+    /// return, such as sessions, use [`group_by_reopening`](Self::group_by_reopening).
     pub fn group_by<K, U, R>(
         mut self,
         max_keys: usize,

@@ -26,8 +26,7 @@ pub enum Overflow {
 }
 
 impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
-    /// Runs the preceding stages in their own task, up to
-    /// [`STREAM_BUFFER`](crate::base::limits::STREAM_BUFFER) elements ahead of the following ones.
+    /// Runs the preceding stages in their own task, up to 512 elements ahead of the following ones.
     pub fn async_boundary(self) -> Source<T> {
         producer::with_output(self.boxed(), Capacity::Batched, forward)
     }

@@ -24,7 +24,7 @@ impl<T: Send + 'static> Source<T> {
     /// it fails or panics. `create` decides where the new source resumes.
     ///
     /// After `max_restarts`, the next error fails the stream. The count and the backoff are reset
-    /// once a source has run for [`STREAM_STABLE_AFTER`].
+    /// once a source has run for 30 seconds.
     pub fn restart<S: Elements<T>>(
         max_restarts: u32,
         backoff: Backoff,

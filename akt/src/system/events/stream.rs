@@ -100,9 +100,8 @@ impl EventStream {
     /// and does not become a dead letter.
     ///
     /// A subscription that a start hook makes belongs to that instance of the actor. When the hook runs again,
-    /// its subscription replaces the earlier one of the same recipient, and no event is lost or repeated. Under
-    /// [`Defaults::V2`](crate::Defaults::V2), it also ends if the hook does not make it again, and when the
-    /// actor stops, even if the recipient is another actor.
+    /// its subscription replaces the earlier one of the same recipient, and no event is lost or repeated. It
+    /// ends if the hook does not make it again, and when the actor stops, even if the recipient is another actor.
     pub fn subscribe_actor<E: Clone + Send + Sync + 'static>(
         &self,
         recipient: Recipient<E>,

@@ -34,7 +34,7 @@ impl<E> Subscribe<E> {
     /// Dropped events are counted in [`Subscription::missed`]. The gap is always just before the
     /// next event received.
     ///
-    /// `capacity` is clamped to between 1 and [`EVENTS_KEPT_MAX`]. Memory is allocated on demand.
+    /// `capacity` is clamped to between 1 and 1,048,576. Memory is allocated on demand.
     pub fn lagging(capacity: usize) -> Self {
         Self::new(capacity, Overflow::DropOldest)
     }
@@ -44,7 +44,7 @@ impl<E> Subscribe<E> {
     ///
     /// The subscriber receives the buffered events, then [`SubscriptionError::Overflowed`].
     ///
-    /// `capacity` is clamped to between 1 and [`EVENTS_KEPT_MAX`]. Memory is allocated on demand.
+    /// `capacity` is clamped to between 1 and 1,048,576. Memory is allocated on demand.
     pub fn lossless(capacity: usize) -> Self {
         Self::new(capacity, Overflow::End)
     }

@@ -109,11 +109,9 @@ impl<W> Scheduling<W> {
             kind: &kind,
             timing,
         };
-        // Two delayed messages without names may differ in their contents, which cannot be compared.
-        let is_identified = successor.name.is_some() || kind != ScheduleKind::Once;
         let is_in_start_hook = setup::is_starting();
         // This comes first, because it frees the name.
-        if is_in_start_hook && (is_identified || core.switches.ends_setup_with_instance) {
+        if is_in_start_hook {
             successor.take_over(&mut course);
         }
         let id = core.schedules.reserve(options.name.as_deref())?;

@@ -104,9 +104,9 @@ pub(crate) use timing::{Plan, Timetable};
 /// # In a start hook
 /// A schedule that a start hook sets belongs to that instance of the actor, whatever its target. When the hook
 /// runs again, after a restart or an abort, its schedule replaces the earlier one with the same name, or else
-/// with the same target and kind. If the timing is unchanged, it keeps the time of the next tick. Under
-/// [`Defaults::V2`](crate::Defaults::V2), the schedule also ends if the hook does not set it again, and when the
-/// actor stops or is passivated. To set a schedule that outlives the actor, use a handler.
+/// with the same target and kind. If the timing is unchanged, it keeps the time of the next tick. The schedule
+/// ends if the hook does not set it again, and when the actor stops or is passivated. To set a schedule that
+/// outlives the actor, use a handler.
 ///
 /// # Runtime
 /// The system's tokio runtime must have timers enabled, as it does with `#[akt::main]` and

@@ -437,9 +437,7 @@ impl Schedule {
 
     /// Returns the number of ticks that were skipped as overdue or whose message was rejected.
     ///
-    /// A cron schedule counts at most
-    /// [`SCHEDULE_CATCH_UP_MAX`](crate::base::limits::SCHEDULE_CATCH_UP_MAX) overdue ticks at a
-    /// time.
+    /// A cron schedule counts at most 1000 overdue ticks at a time.
     #[must_use]
     pub fn missed(&self) -> u64 {
         self.entry.state.lock().missed

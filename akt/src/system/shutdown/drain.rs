@@ -78,7 +78,7 @@ impl Queue {
 pub(super) type Source = Arc<dyn Fn() -> Vec<Queue> + Send + Sync>;
 
 impl ActorSystem {
-    /// Makes the shutdown wait for the queues that `list` returns, under any version of the defaults.
+    /// Makes the shutdown wait for the queues that `list` returns, besides the actors in the tree.
     /// `list` must not keep the system alive.
     pub(crate) fn drain_on_shutdown(&self, list: impl Fn() -> Vec<Queue> + Send + Sync + 'static) {
         self.core.shutdown.sources.lock().push(Arc::new(list));
@@ -181,13 +181,11 @@ fn scan(core: &Core, repeats: &Repeats) -> Round {
 
     let sources = core.shutdown.sources.lock().clone();
     sources.iter().flat_map(|list| list()).for_each(&mut visit);
-    if core.switches.drains_actors {
-        let mut actors = Walker::new(Walk::ALL);
-        while let Some((actor, _, _)) = actors.next(&core.roots) {
-            visit(Queue::Mailbox(actor));
-        }
-        visit(Queue::Background);
+    let mut actors = Walker::new(Walk::ALL);
+    while let Some((actor, _, _)) = actors.next(&core.roots) {
+        visit(Queue::Mailbox(actor));
     }
+    visit(Queue::Background);
     round
 }
 

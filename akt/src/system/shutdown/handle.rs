@@ -112,8 +112,8 @@ impl ActorSystem {
     /// ```
     ///
     /// # Errors
-    /// Fails if the phase does not exist, has begun or accepts no hooks, or if there are [too
-    /// many](crate::base::limits::SHUTDOWN_HOOKS) hooks.
+    /// Fails if the phase does not exist, has begun or accepts no hooks, or if there are already
+    /// 1024 hooks.
     pub fn add_shutdown_hook(&self, phase: Phase, hook: ShutdownHook) -> Result<(), PhaseError> {
         self.core.shutdown.add_hook(phase, hook)
     }
@@ -123,7 +123,7 @@ impl ActorSystem {
     ///
     /// # Errors
     /// Fails if the name is taken, a referenced phase does not exist, the ordering has a cycle,
-    /// there are [too many](crate::base::limits::SHUTDOWN_PHASES) phases, or shutdown has begun.
+    /// there are already 64 phases, or shutdown has begun.
     pub fn add_shutdown_phase(&self, spec: PhaseSpec) -> Result<(), PhaseError> {
         self.core.shutdown.add_phase(spec)
     }
@@ -149,8 +149,8 @@ impl ActorSystem {
 
     /// Shuts the system down immediately, cutting short any graceful shutdown in progress.
     ///
-    /// Running hooks are canceled, the rest are skipped, and all actors are killed. Waits at most
-    /// [a second](crate::base::limits::SHUTDOWN_KILL_GRACE) for handlers that do not yield.
+    /// Running hooks are canceled, the rest are skipped, and all actors are killed. Waits at most a
+    /// second for handlers that do not yield.
     ///
     /// # Cancellation
     /// Shutdown continues if the future is dropped.

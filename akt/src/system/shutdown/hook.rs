@@ -128,8 +128,8 @@ impl ShutdownHook {
         self
     }
 
-    /// Retries the hook up to `times` times (at most [`SHUTDOWN_RETRIES`]) if it fails or panics.
-    /// The delay starts at `backoff` and doubles up to [`SHUTDOWN_BACKOFF_MAX`].
+    /// Retries the hook up to `times` times (at most 16) if it fails or panics. The delay starts at
+    /// `backoff` and doubles up to 5 seconds.
     pub fn retry(mut self, times: u32, backoff: Duration) -> Self {
         self.retries = times.min(SHUTDOWN_RETRIES);
         self.backoff = backoff;

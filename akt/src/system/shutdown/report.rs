@@ -17,8 +17,8 @@ pub struct ShutdownReport {
     /// The number of top-level actors still running after being killed, because a handler never
     /// yields.
     pub stuck: usize,
-    /// The top-level and named actors that did not stop in time, sorted by path. At most
-    /// [`SHUTDOWN_LISTED`](crate::base::limits::SHUTDOWN_LISTED) are listed.
+    /// The top-level and named actors that did not stop in time, sorted by path. At most 32 are
+    /// listed.
     pub not_stopped: Vec<ActorPath>,
     /// The amount of accepted work that was not finished: tells, stashed messages, pipes, deferred
     /// replies, copies of publishes, and messages of a producer that has no durable queue. A warning

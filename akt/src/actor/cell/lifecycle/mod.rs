@@ -388,7 +388,6 @@ impl Turn<'_> {
     pub(super) fn wait_for_children(&mut self) -> Option<Exit> {
         let base = self.base();
         let passes_drain = self.lifecycle().stop() == Some(StopKind::Drain)
-            && base.services().switches().drains_actors
             // Callers wait during a move, and nothing interrupts the pipes of a child.
             && !base.owner().is_some_and(|owner| owner.is_moving());
         if let Some(kind) = self.lifecycle().take_stop_for_children(passes_drain)

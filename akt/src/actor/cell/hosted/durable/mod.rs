@@ -418,8 +418,7 @@ impl Turn<'_> {
         if !is_gated {
             self.enter_told();
         }
-        let wraps_reply = !is_gated || ticket.gate.discards_on_error();
-        let is_read_only = (durability.admit)(message, wraps_reply.then_some(&ticket));
+        let is_read_only = (durability.admit)(message, Some(&ticket));
         if (durability.may_fail)(message) {
             ticket.gate.note(Fact::HandlerMayFail);
         }

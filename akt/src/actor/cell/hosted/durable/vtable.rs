@@ -27,12 +27,6 @@ impl DurableVTable {
         let Some(durability) = A::DURABILITY else {
             return None;
         };
-        // The option promises to undo all of a handler, so each error would stop the children and run
-        // the start hooks again.
-        assert!(
-            !durability.declares_discard || !durability.has_transient_fields || A::HAS_ABORT,
-            "`discard_on_error` cannot restore `#[transient]` fields; add an `#[on(abort)]` hook that repairs them"
-        );
         Some(Self {
             open: durability.open,
             has_abort_hook: A::HAS_ABORT,
