@@ -12,7 +12,7 @@
 //! | `modules.rs` | No file is outside the module tree |
 //! | `leftovers.rs` | No unfinished work, ignored tests or sleeping tests |
 //! | `bindings.rs` | No statement binds unrelated values as a tuple |
-//! | `constants.rs` | The number of public constants does not grow |
+//! | `removed.rs` | Only the changelog and the upgrade guide name the removed versions of the defaults |
 //! | `paths.rs` | No machine-specific paths or registries |
 //! | `codes.rs` | Every `AKT` code has a compile-fail test and an explanation |
 //! | `contracts.rs` | Contract lock files are complete |
@@ -24,7 +24,6 @@
 
 mod bindings;
 mod codes;
-mod constants;
 mod contracts;
 mod cycles;
 mod docs;
@@ -34,6 +33,7 @@ mod leftovers;
 mod modules;
 mod paths;
 mod planted;
+mod removed;
 mod restrictions;
 mod source;
 mod tutorial;

@@ -95,12 +95,6 @@ impl Workspace {
     pub(crate) fn runtime(&self) -> impl Iterator<Item = &File> {
         self.rust().filter(|file| file.path.starts_with("akt/src/"))
     }
-
-    /// The files of the MongoDB store.
-    pub(crate) fn mongodb(&self) -> impl Iterator<Item = &File> {
-        self.rust()
-            .filter(|file| file.path.starts_with("akt-mongodb/src/"))
-    }
 }
 
 impl File {
