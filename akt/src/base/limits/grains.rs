@@ -8,7 +8,7 @@ pub(crate) const GRAIN_KEY_BYTES: usize = 1024;
 /// How long a grain may be idle before it is passivated. Set by `#[grain(idle = "…")]`.
 ///
 /// Idle grains are swept eight times per period, so passivation is at most 25% late.
-pub(crate) const GRAIN_IDLE: Duration = Duration::from_secs(300);
+pub const GRAIN_IDLE: Duration = Duration::from_secs(300);
 
 /// The share of the available memory, in percent, at which a node starts to evict grains. Set by
 /// `GrainsBuilder::memory_threshold`.

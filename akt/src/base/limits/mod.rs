@@ -55,5 +55,6 @@ pub(crate) use tasks::*;
 pub(crate) use telemetry::*;
 pub(crate) use testkit::*;
 
-// `persistence::store` re-exports these for the authors of stores.
+// Generated code and the authors of stores get these through re-exports.
+pub use grains::GRAIN_IDLE;
 pub use store::{STORE_BATCH_BYTES, STORE_TIMEOUT};
