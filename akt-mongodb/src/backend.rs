@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
-use akt::base::limits::STORE_BATCH_BYTES;
 use akt::persistence::StoreError;
+use akt::persistence::store::STORE_BATCH_BYTES;
 use akt::persistence::store::{
     Activation, Claimed, EntityId, Event, PageLimit, Positions, ProjectionStore, Record, SLICES,
     SliceRange, Store, StoreFuture, Write, WriteOutcome,

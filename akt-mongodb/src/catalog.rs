@@ -44,7 +44,9 @@ pub(crate) fn states(
         .get_document("states")
         .map_err(|_| corrupt("states"))?
     {
-        let name = layout::unhex(name).and_then(|name| String::from_utf8(name.to_vec()).ok());
+        let name = hex::decode(name)
+            .ok()
+            .and_then(|name| String::from_utf8(name).ok());
         states.insert(
             name.ok_or_else(|| corrupt("states"))?,
             parse_state(state.as_str().unwrap_or("")),
@@ -54,7 +56,7 @@ pub(crate) fn states(
 }
 
 fn state_path(index: &IndexId) -> String {
-    format!("states.{}", layout::hex(index.name.as_bytes()))
+    format!("states.{}", hex::encode(index.name.as_bytes()))
 }
 
 impl Backend {

@@ -11,7 +11,7 @@ use mongodb::bson::{Document, doc};
 
 use crate::backend::Backend;
 use crate::error::read_error;
-use crate::layout::{self, hex, number};
+use crate::layout::{self, number};
 use crate::needs::Needs;
 use crate::query::Query;
 
@@ -81,8 +81,8 @@ impl InspectableStore for Backend {
 
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
         // Two queries have exact index bounds, which a disjunction may not get.
-        let key = hex(&after.entity.key);
-        let same_entity = doc! { "key": key.as_str(), "name": { "$gt": hex(&after.name) } };
+        let key = hex::encode(&after.entity.key);
+        let same_entity = doc! { "key": key.as_str(), "name": { "$gt": hex::encode(&after.name) } };
         let later_entities = doc! { "key": { "$gt": key } };
         Box::pin(async move {
             let mut found: Vec<Document> = Vec::new();
@@ -130,7 +130,8 @@ impl Backend {
             }
             Needs::AllShards.check(&self.routes())?;
         }
-        let filter = doc! { "type": layout::ENTITY, "kind": kind, "key": { "$gte": hex(from) } };
+        let filter =
+            doc! { "type": layout::ENTITY, "kind": kind, "key": { "$gte": hex::encode(from) } };
         let query = Query::new(layout::BY_KEY, filter).sort(doc! { "key": 1 });
         self.fetch(query.fields(fields).limit(limit)).await
     }

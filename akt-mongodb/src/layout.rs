@@ -27,7 +27,7 @@
 //!
 //! | Collection | `_id` | Other fields |
 //! |---|---|---|
-//! | [`META`] | [`META_ID`] | `version`, `id`, `is_sharded`, and `is_importing?`, which makes `connect` fail |
+//! | [`META`] | [`META_ID`] | `version`, `id`, `is_sharded`, `host_removals?` during a [migration](crate::migrate), and `is_importing?`, which makes `connect` fail |
 //! | [`PROJECTIONS`] | The name | `kind`, `version`, `data`, `offsets` with one number for each slice, and `start?`, an object ID that changes with each rewind |
 
 use akt::persistence::StoreError;
@@ -41,7 +41,7 @@ use mongodb::options::IndexOptions;
 use crate::error::corrupt;
 
 /// The version of this layout. A store with a higher one is refused.
-pub(crate) const VERSION: u64 = 1;
+pub(crate) const VERSION: u64 = 2;
 
 pub(crate) const DATA: &str = "akt_data";
 pub(crate) const META: &str = "akt_meta";
@@ -114,20 +114,6 @@ pub(crate) fn indexes() -> Vec<IndexModel> {
     ]
 }
 
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    let digits = bytes.iter().flat_map(|&byte| [byte >> 4, byte & 0xF]);
-    digits
-        .filter_map(|digit| char::from_digit(u32::from(digit), 16))
-        .collect()
-}
-
-pub(crate) fn unhex(text: &str) -> Option<Bytes> {
-    let starts = (0..text.len()).step_by(2);
-    starts
-        .map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok())
-        .collect()
-}
-
 /// Converts a number for storage, saturating.
 pub(crate) fn int(number: impl TryInto<i64>) -> i64 {
     number.try_into().unwrap_or(i64::MAX)
@@ -150,7 +136,7 @@ pub(crate) fn slice_prefix(slice: u16) -> String {
 }
 
 fn kind_prefix(kind: &str, slice: u16) -> String {
-    format!("{slice:02x}.{}", hex(kind.as_bytes()))
+    format!("{slice:02x}.{}", hex::encode(kind.as_bytes()))
 }
 
 /// Returns the prefix of the documents of all entities of `kind` in `slice`.
@@ -163,7 +149,7 @@ pub(crate) fn entity_prefix(entity: &EntityId) -> String {
     format!(
         "{}{}.",
         entities_prefix(&entity.kind, entity.slice()),
-        hex(&entity.key)
+        hex::encode(&entity.key)
     )
 }
 
@@ -181,14 +167,22 @@ pub(crate) fn event_id(entity: &EntityId, number: u64) -> String {
 
 /// With an empty name, this is the prefix of all index values of `entity`.
 pub(crate) fn value_id(entity: &EntityId, index: &str) -> String {
-    format!("{}i{}", entity_prefix(entity), hex(index.as_bytes()))
+    format!(
+        "{}i{}",
+        entity_prefix(entity),
+        hex::encode(index.as_bytes())
+    )
 }
 
 /// With an empty name, this is the prefix of all records of `entity`, unless they are
 /// [spread](EntityId::record_slice) over the slices.
 pub(crate) fn record_id(entity: &EntityId, name: &[u8]) -> String {
     let prefix = entities_prefix(&entity.kind, entity.record_slice(name));
-    format!("{prefix}{}.r{}", hex(&entity.key), hex(name))
+    format!(
+        "{prefix}{}.r{}",
+        hex::encode(&entity.key),
+        hex::encode(name)
+    )
 }
 
 pub(crate) fn head_id(kind: &str, slice: u16) -> String {
@@ -203,7 +197,7 @@ pub(crate) fn index_id(index: &IndexId) -> String {
     format!(
         "{}-x{}",
         kind_prefix(&index.kind, 0),
-        hex(index.name.as_bytes())
+        hex::encode(index.name.as_bytes())
     )
 }
 
@@ -237,7 +231,7 @@ pub(crate) fn entity_document(
         "_id": entity_id(entity),
         "type": ENTITY,
         "kind": &*entity.kind,
-        "key": hex(&entity.key),
+        "key": hex::encode(&entity.key),
         "epoch": int(row.epoch),
         "sequence": int(row.sequence),
         "last_event": int(row.last_event),
@@ -252,7 +246,7 @@ pub(crate) fn deletion_document(entity: &EntityId, after: u64, to: u64) -> Docum
         "_id": deletion_id(entity, to),
         "type": DELETION,
         "kind": &*entity.kind,
-        "key": hex(&entity.key),
+        "key": hex::encode(&entity.key),
         "after": int(after),
         "to": int(to),
     }
@@ -263,7 +257,7 @@ pub(crate) fn event_document(event: &Event, is_expired: bool) -> Document {
         "_id": event_id(&event.entity, event.number),
         "type": EVENT,
         "kind": &*event.entity.kind,
-        "key": hex(&event.entity.key),
+        "key": hex::encode(&event.entity.key),
         "number": int(event.number),
         "slice": int(event.entity.slice()),
         "position": int(event.position),
@@ -282,8 +276,8 @@ pub(crate) fn record_document(
         "_id": record_id(&record.entity, &record.name),
         "type": RECORD,
         "kind": &*record.entity.kind,
-        "key": hex(&record.entity.key),
-        "name": hex(&record.name),
+        "key": hex::encode(&record.entity.key),
+        "name": hex::encode(&record.name),
         "inserted": insertion.time,
         "ordinal": int(insertion.ordinal),
         "data": binary(&record.data),
@@ -317,12 +311,12 @@ pub(crate) fn value_document(
         "_id": value_id(entity, index),
         "type": VALUE,
         "kind": &*entity.kind,
-        "key": hex(&entity.key),
+        "key": hex::encode(&entity.key),
         "index": index,
         "sequence": int(sequence),
     };
     if let Some(value) = value {
-        document.insert("value", hex(value));
+        document.insert("value", hex::encode(value));
     }
     document
 }
@@ -361,7 +355,8 @@ pub(crate) fn text<'a>(document: &'a Document, field: &str) -> Result<&'a str, S
 
 /// Decodes a hexadecimal field.
 pub(crate) fn hex_bytes(document: &Document, field: &str) -> Result<Bytes, StoreError> {
-    unhex(text(document, field)?).ok_or_else(|| corrupt(field))
+    let bytes = hex::decode(text(document, field)?);
+    bytes.map(Bytes::from).map_err(|_| corrupt(field))
 }
 
 /// An absent flag is `false`.
@@ -412,16 +407,12 @@ pub(crate) fn record(document: &Document) -> Result<Record, StoreError> {
 
 #[cfg(test)]
 mod tests {
-    use super::{EntityId, hex, record_id, unhex};
+    use super::{EntityId, record_id};
 
     #[test]
     fn ids_keep_the_order_of_names() {
         let entity = EntityId::new("kind", "key");
         let names: [&[u8]; 6] = [b"", b"\0", b"a", b"a\0", b"b", b"\xff"];
         assert!(names.map(|name| record_id(&entity, name)).is_sorted());
-        for name in names {
-            assert_eq!(unhex(&hex(name)).as_deref(), Some(name));
-        }
-        assert_eq!(unhex("abc"), None);
     }
 }

@@ -24,6 +24,7 @@ mod guards;
 mod inspect;
 mod keys;
 mod layout;
+mod migrate;
 mod monitor;
 mod needs;
 mod operation;

@@ -4,9 +4,9 @@
 //! [guard](crate::guards). So once [`Backend::wait_for_writers`] has returned, no deletion can
 //! commit that has missed an earlier creation or rewind.
 
-use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
 use akt::persistence::StoreErrorKind::OutcomeUnknown;
+use akt::persistence::store::STORE_TIMEOUT;
 use akt::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value,
@@ -308,7 +308,7 @@ impl ProjectionStore for Backend {
         limit: usize,
     ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
         let filter =
-            doc! { "type": layout::ENTITY, "kind": kind, "key": { "$gte": layout::hex(from) } };
+            doc! { "type": layout::ENTITY, "kind": kind, "key": { "$gte": hex::encode(from) } };
         let has_state = doc! { "$eq": [{ "$type": "$state" }, "binData"] };
         let fields = doc! { "kind": 1, "key": 1, "last_event": 1, "has_state": has_state };
         let query = Query::new(layout::BY_KEY, filter)

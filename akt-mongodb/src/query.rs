@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
+use akt::persistence::store::STORE_TIMEOUT;
 use akt::persistence::store::{PageLimit, StoreFuture};
 use futures_util::{FutureExt, StreamExt, stream};
 use mongodb::ClientSession;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
+use akt::persistence::store::STORE_TIMEOUT;
 use akt::persistence::store::{
     DueBy, DuePage, EntityId, EntryStore, IndexedStore, Loaded, PageLimit, RangeRemoval, Record,
     RecordId, RecordPage, RecordRange, StoreFuture,
@@ -26,7 +26,7 @@ const OUTAGE_READ_TIME: Duration = Duration::from_secs(1);
 pub(crate) fn due_filter(entity: &EntityId, times: RangeInclusive<u64>) -> Document {
     let mut filter = doc! {
         "kind": &*entity.kind,
-        "key": layout::hex(&entity.key),
+        "key": hex::encode(&entity.key),
         "due": { "$exists": true, "$gte": int(*times.start()), "$lte": int(*times.end()) },
     };
     if !entity.has_spread_records() {

@@ -17,7 +17,7 @@ use mongodb::options::WriteModel;
 
 use crate::backend::Backend;
 use crate::catalog::{parse_state, state_name};
-use crate::layout::{self, binary, hex};
+use crate::layout::{self, binary};
 use crate::operation::run_to_completion;
 use crate::query::{Documents, Query};
 use crate::unique::{Holders, UniqueValue};
@@ -51,21 +51,21 @@ fn stored_index(document: &Document) -> Result<StoredIndex, StoreError> {
 /// Splits a scan into consecutive conditions, because MongoDB cannot compare pairs of fields.
 fn scan_conditions(scan: &IndexScan) -> Vec<Document> {
     let bounds = scan.bounds();
-    let first = hex(&bounds.start.value);
-    let last = hex(&bounds.end.value);
+    let first = hex::encode(&bounds.start.value);
+    let last = hex::encode(&bounds.end.value);
     if first == last {
         return vec![
-            doc! { "value": first, "key": { "$gte": hex(&bounds.start.key), "$lt": hex(&bounds.end.key) } },
+            doc! { "value": first, "key": { "$gte": hex::encode(&bounds.start.key), "$lt": hex::encode(&bounds.end.key) } },
         ];
     }
     let mut conditions =
-        vec![doc! { "value": first.as_str(), "key": { "$gte": hex(&bounds.start.key) } }];
+        vec![doc! { "value": first.as_str(), "key": { "$gte": hex::encode(&bounds.start.key) } }];
     // Nothing lies between a value and its successor.
     if last != format!("{first}00") {
         conditions.push(doc! { "value": { "$gt": first, "$lt": last.as_str() } });
     }
     if !bounds.end.key.is_empty() {
-        conditions.push(doc! { "value": last, "key": { "$lt": hex(&bounds.end.key) } });
+        conditions.push(doc! { "value": last, "key": { "$lt": hex::encode(&bounds.end.key) } });
     }
     if scan.is_reverse {
         conditions.reverse();

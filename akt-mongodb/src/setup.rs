@@ -18,12 +18,13 @@ use crate::error::{
     NAMESPACE_NOT_FOUND, ONE_SHARD, UNAUTHORIZED, code, corrupt, invalid, is_expired, read_error,
     unavailable,
 };
-use crate::layout;
 use crate::routing::sharded_uuid;
 use crate::shard_watch::ShardWatch;
+use crate::{layout, migrate};
 
-/// Identifies akt's sessions to the server.
-pub(crate) const DRIVER_NAME: &str = "akt";
+/// Identifies akt's sessions to the server. It names the layout, so that a [migration](migrate) can tell them
+/// from those of an earlier release.
+pub(crate) const DRIVER_NAME: &str = "akt-2";
 
 /// MongoDB 8.0, which added the `bulkWrite` command.
 const MIN_WIRE_VERSION: u64 = 25;
@@ -72,7 +73,7 @@ impl Deployment {
         options.read_concern = None;
         options.heartbeat_freq.get_or_insert(HEARTBEAT_INTERVAL);
         options.connect_timeout.get_or_insert(CONNECT_TIMEOUT);
-        let driver = format!("{DRIVER_NAME}/{}", layout::hex(name.as_bytes()));
+        let driver = format!("{DRIVER_NAME}/{}", hex::encode(name.as_bytes()));
         options.driver_info = Some(DriverInfo::builder().name(driver).build());
         let monitor_client = client(options.clone(), POOL_SIZE)?;
         let hello = monitor_client
@@ -319,8 +320,15 @@ async fn try_prepare(deployment: &Deployment) -> Result<Document, StoreError> {
     deployment
         .check_collation(&[layout::DATA, layout::PROJECTIONS])
         .await?;
+    let mut meta = deployment.meta().await?;
+    if let Some(found) = &meta
+        && layout::number(found, "version")? < layout::VERSION
+    {
+        Box::pin(migrate::run(deployment)).await?;
+        meta = deployment.meta().await?;
+    }
     let data = deployment.database.collection::<Document>(layout::DATA);
-    let is_new = match deployment.meta().await? {
+    let is_new = match meta {
         // A replica set has become the first shard of a cluster. The balancer moves its data.
         Some(meta) if deployment.is_sharded && !layout::flag(&meta, "is_sharded") => false,
         // A restore can bring back the documents without the indexes or the sharding.

@@ -75,7 +75,7 @@ impl MongoStore {
     /// # Errors
     /// Fails with [`Config`](akt::persistence::StoreErrorKind::Config) if the URL names no database
     /// or asks for weaker guarantees, the server is standalone, a shard or older than 8.0, a later
-    /// release has written the store, a collection has a collation,
+    /// release has written the store, a node of akt 0.1 is still using it, a collection has a collation,
     /// or an import into it has not finished. Fails with
     /// [`Unavailable`](akt::persistence::StoreErrorKind::Unavailable) if no primary can be reached.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {

@@ -206,7 +206,7 @@ impl Backend {
         let admin = self.client.database("admin");
         let filter = doc! {
             "type": "idleSession",
-            "clientMetadata.driver.name": { "$regex": format!(r"\|{DRIVER_NAME}/{}$", crate::layout::hex(self.database.name().as_bytes())) },
+            "clientMetadata.driver.name": { "$regex": format!(r"\|{DRIVER_NAME}/{}$", hex::encode(self.database.name().as_bytes())) },
             "transaction.timeInactiveMicros": { "$gt": int(ABANDONED_AFTER.as_micros()) },
         };
         let pipeline = [

@@ -58,7 +58,7 @@ impl Backend {
     ) -> Result<Holders, StoreError> {
         let mut by_index = BTreeMap::<IndexId, Vec<String>>::new();
         for UniqueValue { index, value } in values {
-            by_index.entry(index).or_default().push(layout::hex(&value));
+            by_index.entry(index).or_default().push(hex::encode(&value));
         }
         let mut holders = Holders::new();
         for (index, values) in by_index {

@@ -4,10 +4,10 @@
 
 use std::path::Path;
 
-use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
 use akt::persistence::backup::{BackupError, ExportRow, ExportScope, ExportWriter, Totals};
 use akt::persistence::store::SLICES;
+use akt::persistence::store::STORE_TIMEOUT;
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::error::Error;
 use mongodb::options::{FindOptions, Hint};

@@ -14,7 +14,7 @@ use mongodb::bson::{Document, doc};
 #[cfg(feature = "encryption")]
 pub use self::store::MongoKeyStore;
 use crate::error::{corrupt, invalid, read_error, unavailable};
-use crate::layout::{self, hex, unhex};
+use crate::layout;
 use crate::setup::{Deployment, report_sharding};
 
 pub(crate) const KEYS: &str = "akt_keys";
@@ -24,13 +24,20 @@ const VERSION: u64 = 1;
 
 /// IDs have the order of their entities, because the dot precedes all digits.
 pub(crate) fn id(entity: &EntityId) -> String {
-    format!("{}.{}", hex(entity.kind.as_bytes()), hex(&entity.key))
+    format!(
+        "{}.{}",
+        hex::encode(entity.kind.as_bytes()),
+        hex::encode(&entity.key)
+    )
 }
 
 fn parse_id(id: &str) -> Option<EntityId> {
     let (kind, key) = id.split_once('.')?;
-    let kind = unhex(kind)?;
-    Some(EntityId::new(str::from_utf8(&kind).ok()?, unhex(key)?))
+    let kind = hex::decode(kind).ok()?;
+    Some(EntityId::new(
+        str::from_utf8(&kind).ok()?,
+        hex::decode(key).ok()?,
+    ))
 }
 
 /// Returns the owner of a key.

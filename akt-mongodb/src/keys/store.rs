@@ -3,9 +3,9 @@
 use std::fmt;
 use std::sync::Arc;
 
-use akt::base::limits::STORE_TIMEOUT;
 use akt::persistence::StoreError;
 use akt::persistence::encryption::{KeyStore, StoredKey};
+use akt::persistence::store::STORE_TIMEOUT;
 use akt::persistence::store::{EntityId, StoreFuture};
 use futures_util::TryStreamExt;
 use mongodb::bson::{Document, doc};

@@ -14,8 +14,10 @@ use crate::sample;
 use crate::support::postgres::Postgres;
 use crate::support::servers::ReplicaSet;
 
-/// One BSON document, with an array for each collection. `AKT_GOLDEN=write` writes it if it is missing.
-const GOLDEN: &str = "../tests/compat/mongodb-1.bson";
+/// Returns the path of a layout's golden file, which is one BSON document with an array for each collection.
+fn golden_path(layout: u64) -> String {
+    format!("../tests/compat/mongodb-{layout}.bson")
+}
 
 /// Has sagas, reminders, durable sends and data keys.
 const RELEASED_EXPORT: &str = "../tests/compat/in-flight-95e08ac9-encrypted.akt";
@@ -31,7 +33,8 @@ async fn dump(database: &Database) -> Document {
     dump
 }
 
-async fn restore(database: &Database, dump: Document) {
+pub async fn restore_golden(database: &Database, layout: u64) {
+    let dump = Document::from_reader(File::open(golden_path(layout)).unwrap()).unwrap();
     for name in database.list_collection_names().await.unwrap() {
         let collection = database.collection::<Document>(&name);
         collection.delete_many(doc! {}).await.unwrap();
@@ -47,9 +50,11 @@ async fn restore(database: &Database, dump: Document) {
     }
 }
 
+/// `AKT_GOLDEN=write` writes the file of the current layout if it is missing.
 #[tokio::test]
 #[ignore = "needs .ci/services"]
 async fn golden_file_loads() {
+    let current = golden_path(2);
     let set = ReplicaSet::single().await;
     let url = set.url("akt");
     let database = set.members[0].client.database("akt");
@@ -57,19 +62,20 @@ async fn golden_file_loads() {
     let store = MongoStore::connect(&url).await.unwrap();
     let keys = MongoKeyStore::connect(&url).await.unwrap();
     if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write")
-        && !std::fs::exists(GOLDEN).unwrap()
+        && !std::fs::exists(&current).unwrap()
     {
         sample::write(&store, &keys).await;
         let written = dump(&database).await;
-        written.to_writer(File::create(GOLDEN).unwrap()).unwrap();
+        written.to_writer(File::create(current).unwrap()).unwrap();
     }
-    let golden = Document::from_reader(File::open(GOLDEN).unwrap()).unwrap();
-    restore(&database, golden).await;
 
-    let store = MongoStore::connect(&url).await.unwrap();
-    let keys = MongoKeyStore::connect(&url).await.unwrap();
-    sample::check(&store, &keys).await;
-    sample::check_index(&store).await;
+    for layout in [1, 2] {
+        restore_golden(&database, layout).await;
+        let store = MongoStore::connect(&url).await.unwrap();
+        let keys = MongoKeyStore::connect(&url).await.unwrap();
+        sample::check(&store, &keys).await;
+        sample::check_index(&store).await;
+    }
 }
 
 /// Omits the ordinals of records, of which an export keeps only the order.

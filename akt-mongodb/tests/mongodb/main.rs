@@ -17,6 +17,7 @@ mod expiry;
 mod formats;
 mod guards;
 mod in_flight;
+mod migration;
 mod recovery;
 mod refusals;
 mod retention;

@@ -27,7 +27,7 @@ const WRITES: u32 = 80;
 const OUTAGE: Duration = Duration::from_secs(16);
 
 /// A call that waits behind one for a paused server takes longer than this.
-const PATIENCE: Duration = akt::base::limits::STORE_TIMEOUT;
+const PATIENCE: Duration = akt::persistence::store::STORE_TIMEOUT;
 
 #[grain(key = u64, name = "bank.Order", durable)]
 #[derive(Default)]
@@ -101,12 +101,12 @@ impl Bank {
         let keys = database.collection::<Document>("akt_keys");
         let ids = keys.distinct("_id", doc! {}).await.unwrap();
         let ids: BTreeSet<_> = ids.iter().filter_map(|id| id.as_str()).collect();
-        let digits: Vec<_> = kind.bytes().map(|byte| format!("{byte:02x}")).collect();
+        let digits = hex::encode(kind);
         let rows = self.store.inspectable().unwrap();
         assert!(rows.read(&entity(kind, 1)).await.unwrap().is_some());
         let is_independent = |key: &u64| {
             usize::from(entity(kind, *key).slice() * 2 / SLICES) != shard
-                && !ids.contains(format!("{}.{key:016x}", digits.concat()).as_str())
+                && !ids.contains(format!("{digits}.{key:016x}").as_str())
         };
         (0..ACCOUNTS).filter(is_independent).collect()
     }

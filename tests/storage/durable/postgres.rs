@@ -104,45 +104,6 @@ async fn keeps_sends_in_commit_order() {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn revision_yields_to_a_long_transaction() {
-    let url = database("revision").await;
-    let backup = connect(&url).await;
-    let dump = std::fs::read_to_string("compat/store-2.sql").unwrap();
-    backup.batch_execute(&dump).await.unwrap();
-    backup
-        .batch_execute("BEGIN; SELECT FROM public.akt_records")
-        .await
-        .unwrap();
-    assert!(
-        PostgresStore::connect(&url)
-            .await
-            .unwrap()
-            .indexed()
-            .is_none()
-    );
-    let node = node_at(&*url, 0).await;
-    assert_eq!(list(&node, "a").push(1).idempotency_key("k").await, Ok(1));
-    node.shutdown().await;
-
-    backup.batch_execute("COMMIT").await.unwrap();
-    let store = PostgresStore::connect(&url).await.unwrap();
-    assert!(store.indexed().is_some());
-    let a = list(&node_at(store, 0).await, "a");
-    assert_eq!(a.push(1).idempotency_key("k").await, Ok(1));
-    let index = "SELECT FROM pg_index WHERE indexrelid = to_regclass('public.akt_records_order') AND indisvalid";
-    soon(async { while backup.query(index, &[]).await.unwrap().is_empty() {} }).await;
-    let version = backup
-        .query_one("SELECT version FROM public.akt_meta", &[])
-        .await;
-    assert_eq!(
-        version.unwrap().get::<_, i64>(0),
-        2,
-        "version 0.1.1 refuses any other"
-    );
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
 async fn tls_and_credentials_are_checked() {
     let url = database("tls").await;
     let root = env::var("AKT_TEST_POSTGRES_CA").unwrap();

@@ -17,6 +17,7 @@ use crate::durable::index_stores::{
     by_email, check_sample, complete_index, execute, find, new_write, open, write_sample,
 };
 use crate::durable::postgres::{connect, database};
+use crate::durable::stores::open_error;
 
 pub const DROP_FUNCTIONS: &str = "DROP FUNCTION
     akt_claim_values, akt_begin_build, akt_fill_index, akt_drop_index, akt_entity_changed CASCADE";
@@ -133,8 +134,9 @@ async fn migration_names_its_blocker_and_does_not_queue() {
     let url = database("blocked_revision").await;
     execute(&url, include_str!("../../compat/store-2.sql")).await;
     let backup = Blocker::hold(&url, "SELECT FROM akt_entities").await;
-    backup.without_waiters(open(&url)).await;
-    assert!(warnings.take().contains(&backup.name));
+    let error = backup.without_waiters(open_error(&url)).await;
+    assert!(error.is_transient(), "{error}");
+    assert!(error.to_string().contains(&backup.name), "{error}");
     backup.release().await;
 
     // A concurrent build waits for every older snapshot.

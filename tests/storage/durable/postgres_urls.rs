@@ -329,7 +329,9 @@ async fn tables_can_be_published() {
             .unwrap();
         let store = PostgresStore::connect(&url).await.unwrap();
         assert!(store.indexed().is_some());
-        assert_eq!(list(&node_at(store, 0).await, "new").push(1).await, Ok(1));
+        let node = node_at(store, 0).await;
+        assert_eq!(list(&node, "new").push(1).await, Ok(1));
+        node.shutdown().await;
         PostgresKeyStore::connect(&url).await.unwrap();
         assert_eq!(count(&client, KEYLESS).await, 0);
 

@@ -241,8 +241,6 @@ async fn sqlite_accepts_a_later_revision_of_its_version() {
     let (_folder, path, url) = file();
     write_sample(&url).await;
     let db = Connection::open(path).unwrap();
-    let version = db.query_row("SELECT version FROM akt_meta", [], |row| row.get(0));
-    assert_eq!(version, Ok(2_i64), "version 0.1.1 refuses any other");
     db.execute_batch("ALTER TABLE akt_entities ADD later TEXT; UPDATE akt_meta SET revision = 99")
         .unwrap();
     check_sample(&url, BY_TIME).await;

@@ -175,12 +175,12 @@ pub(in crate::persistence) fn check_schema(
     schema: &Schema,
     installed: Installed,
 ) -> Result<(), BackupError> {
-    let known = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
-    let remedy = if installed.version < known(schema.versions.len()) {
+    // Version 3 has the same tables, so a backup can precede the migration.
+    const OLDEST_VERSION: i64 = 2;
+    let latest = schema.latest();
+    let remedy = if installed.version < OLDEST_VERSION {
         "an earlier release; start a node on it first"
-    } else if installed.version > known(schema.versions.len())
-        || installed.revision > known(schema.revisions.len())
-    {
+    } else if installed.version > latest.version || installed.revision > latest.revision {
         "a later release, so a copy could be incomplete; upgrade akt"
     } else {
         return Ok(());

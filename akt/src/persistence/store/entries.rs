@@ -8,7 +8,6 @@ use super::{EntityId, PageLimit, Record, RecordId, StoreFuture};
 ///
 /// All names from this byte on are reserved for entries, which have no due time. An entity can have
 /// millions, so no operation should visit entries that it does not return.
-// Version 0.1.2 purges only the names below `0xFF`.
 pub const ENTRY_PREFIX: u8 = 0xFE;
 
 /// The operations on ranges of an entity's records, which durable maps and logs need.

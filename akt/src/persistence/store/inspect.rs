@@ -14,8 +14,7 @@ use crate::persistence::journal::bounded;
 /// [`Store::inspectable`](super::Store::inspectable).
 pub trait InspectableStore: Send + Sync {
     /// Returns the totals of each kind that has an entity, an event or a record, in the order of
-    /// their names. This reads the whole store, and may take up to
-    /// [`STORE_USAGE_TIMEOUT`](crate::base::limits::STORE_USAGE_TIMEOUT).
+    /// their names. This reads the whole store, and may take up to 50 seconds.
     fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>>;
 
     /// Returns the kinds that have an entity that was ever activated, in the order of their names.

@@ -54,13 +54,13 @@ pub use self::sql::{Parameters, Statement, Value};
 use super::StoreError;
 use super::journal::millis;
 use crate::base::limits::REMINDER_RETRY;
+pub use crate::base::limits::{STORE_BATCH_BYTES, STORE_TIMEOUT};
 use crate::wire::stable_id;
 
 /// The number of slices into which a kind's events are partitioned. It is part of the stored format.
 pub const SLICES: u16 = 64;
 
-/// The future of a store operation. It is dropped if it exceeds
-/// [`STORE_TIMEOUT`](crate::base::limits::STORE_TIMEOUT).
+/// The future of a store operation. It is dropped if it exceeds [`STORE_TIMEOUT`].
 pub type StoreFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, StoreError>> + Send + 'a>>;
 
 /// A database for durable actors and grains.
@@ -158,8 +158,7 @@ pub trait Store: Send + Sync + 'static {
     /// Returns the first `limit` events of `kind` in each range, including expired ones, in the order
     /// of the ranges and then by position. The slices are distinct.
     ///
-    /// The result ends early once its data reaches
-    /// [`STORE_BATCH_BYTES`](crate::base::limits::STORE_BATCH_BYTES).
+    /// The result ends early once its data reaches [`STORE_BATCH_BYTES`].
     fn slice_events<'a>(
         &'a self,
         kind: &'a str,

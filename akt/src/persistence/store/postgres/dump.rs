@@ -13,10 +13,9 @@ use tokio_postgres::{Client, Error};
 
 use super::connection::Profile;
 use super::error::classify;
-use super::migrate::Revisions;
 use super::pool::{Database, Pool};
 use super::{PostgresStore, SCHEMA, outputs};
-use crate::actor::{StoreError, StoreErrorKind};
+use crate::actor::StoreError;
 use crate::persistence::backup::BackupError;
 use crate::persistence::backup::tables::{
     Batch, Contents, Item, Row, Table, TableId, Type, check_keys_version, check_schema,
@@ -219,11 +218,8 @@ async fn create_tables(url: &str, contents: Contents) -> Result<(), BackupError>
         #[cfg(not(feature = "encryption"))]
         return Err(crate::persistence::backup::needs_encryption());
     }
-    if contents.has_store
-        && Box::pin(PostgresStore::connect(url)).await?.revisions != Revisions::Complete
-    {
-        let detail = "the target's tables cannot be upgraded; connect as their owner";
-        return Err(StoreError::new(StoreErrorKind::Config, detail).into());
+    if contents.has_store {
+        Box::pin(PostgresStore::connect(url)).await?;
     }
     Ok(())
 }

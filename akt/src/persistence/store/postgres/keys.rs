@@ -16,13 +16,12 @@ use super::{PostgresStore, bytes, entity, number, polls};
 use crate::actor::StoreError;
 use crate::persistence::encryption::{KeyStore, StoredKey};
 use crate::persistence::startup;
-use crate::persistence::store::schema::Schema;
+use crate::persistence::store::schema::{Schema, Script};
 use crate::persistence::store::{EntityId, StoreFuture, int};
 
 const SCHEMA: Schema = Schema {
     meta: "akt_keys_meta",
-    versions: &[VERSION_1],
-    revisions: &[],
+    scripts: &[Script::new(1, 0, VERSION_1)],
 };
 
 const VERSION_1: &str = r#"

@@ -1,4 +1,4 @@
-//! Creates and upgrades the tables of a PostgreSQL database, while other nodes use them.
+//! Creates and upgrades the tables of a PostgreSQL database.
 
 use std::time::Duration;
 
@@ -6,71 +6,106 @@ use tokio_postgres::types::{ToSql, Type};
 
 use super::error::{classify, is_full};
 use super::maintenance::Conflicts;
-use super::owners;
 use super::pool::{Database, Pool};
 use super::settings::PoolMode;
-use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::backoff::Backoff;
+use super::{objects, owners};
+use crate::actor::StoreError;
 use crate::base::limits::{POSTGRES_LOCK_TIMEOUT, POSTGRES_MAINTENANCE_WAIT};
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::journal::unavailable;
 use crate::persistence::startup;
-use crate::persistence::store::schema::{Installed, Migration, Schema};
+use crate::persistence::store::schema::{IN_USE_BACKOFF, IN_USE_WAIT, Installed, Schema, in_use};
 
-/// How long a revision keeps trying to get its locks, and the pauses in between.
-const LOCK_PATIENCE: Duration = Duration::from_secs(4);
-const LOCK_BACKOFF: Backoff =
-    Backoff::exponential(Duration::from_millis(50), Duration::from_secs(1)).jitter(0.5);
+/// The tables that `lock_out.sql` and the scripts lock.
+const TABLES: &[&str] = &[
+    "akt_meta",
+    "akt_entities",
+    "akt_records",
+    "akt_events",
+    "akt_slices",
+    "akt_projections",
+    "akt_offsets",
+];
+
+/// The SQLSTATE with which `lock_out.sql` reports another session.
+const OBJECT_IN_USE: &str = "55006";
 
 /// How long a node waits for a new index before it starts without it.
 const INDEX_WAIT: Duration = Duration::from_secs(1);
 
-/// Whether a database has all the revisions that this build knows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Revisions {
-    Complete,
-    /// The role may not alter the tables, or a long transaction has them locked.
-    Missing,
-}
-
-/// Runs the missing scripts. A version that cannot be installed is an error. A revision is not,
-/// because the node works without it. `key` is the primary key of the meta table.
-pub(super) async fn migrate(
-    pool: &Pool,
-    schema: &Schema,
-    key: &str,
-) -> Result<Revisions, StoreError> {
+/// Runs the missing scripts. `key` is the primary key of the meta table.
+pub(super) async fn migrate(pool: &Pool, schema: &Schema, key: &str) -> Result<(), StoreError> {
     ensure_key(pool, schema.meta, key).await?;
-    let mut current = installed(pool, schema.meta).await?;
-    let mut delays = LOCK_BACKOFF.delays();
-    let started = time::now();
-    while let Some(next) = schema.next(current)? {
-        let (Migration::Version(script) | Migration::Revision(script)) = next;
-        let tables = altered_tables(script);
-        let result = alter(pool, schema.meta, Conflicts::Users(&tables), script).await;
-        // Each script is one transaction. If another node ran it first, it failed here and changed
-        // nothing, so only the numbers tell whether the schema advanced.
-        let before = std::mem::replace(&mut current, installed(pool, schema.meta).await?);
+    let mut current = settled(pool, schema).await?;
+    let mut delays = IN_USE_BACKOFF.delays();
+    let deadline = time::now() + IN_USE_WAIT;
+    while let Some(script) = migration(schema, current)? {
+        // New tables have no users, and a new key store must not wait for those of the store.
+        let tables = if current.version == 0 { &[] } else { TABLES };
+        let result = alter(pool, schema.meta, Conflicts::Users(tables), &script).await;
+        // If another node has migrated first, the script has failed here and changed nothing. So only
+        // the numbers tell whether the schema has advanced.
+        let before = std::mem::replace(&mut current, settled(pool, schema).await?);
         if current != before {
             continue;
         }
+
         let unchanged = || unavailable("the migration did not change the schema version");
         let error = result.err().unwrap_or_else(unchanged);
-        if matches!(next, Migration::Version(_)) {
+        let is_in_use = error.sqlstate() == Some(OBJECT_IN_USE);
+        if (is_in_use || error.is_locked()) && time::now() < deadline {
+            time::sleep(delays.advance()).await;
+        } else if is_in_use {
+            return Err(in_use(error.detail()));
+        } else if current.version == 0 {
             return Err(error);
+        } else {
+            return Err(objects::explain(error, "migrate the store"));
         }
-        if error.kind() == StoreErrorKind::Config || time::now() - started >= LOCK_PATIENCE {
-            tracing::warn!(
-                %error,
-                revision = current.revision + 1,
-                "cannot revise the store's schema; this node runs without the revision until it restarts"
-            );
-            return Ok(Revisions::Missing);
-        }
-        time::sleep(delays.advance()).await;
     }
-    Ok(Revisions::Complete)
+    Ok(())
+}
+
+/// Reads the numbers, after waiting for another node that is migrating the store.
+async fn settled(pool: &Pool, schema: &Schema) -> Result<Installed, StoreError> {
+    let current = installed(pool, schema.meta).await?;
+    if !schema.is_earlier_version(current) {
+        return Ok(current);
+    }
+    pool.script(&take_turn(schema.meta)).await?;
+    installed(pool, schema.meta).await
+}
+
+/// Returns the statements that wait until no other node is running DDL.
+fn take_turn(meta: &str) -> String {
+    format!(
+        "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; SELECT pg_advisory_xact_lock(hashtext('{meta}'))"
+    )
+}
+
+/// Returns the statements that bring a database with the numbers `from` up to date, unless it is.
+fn migration(schema: &Schema, from: Installed) -> Result<Option<String>, StoreError> {
+    let scripts = schema.missing(from)?;
+    if scripts.is_empty() {
+        return Ok(None);
+    }
+    let scripts: Vec<&str> = scripts.iter().map(|script| script.sql).collect();
+    let scripts = scripts.join(";\n");
+    if !schema.is_earlier_version(from) {
+        return Ok(Some(scripts));
+    }
+
+    // This comes first, because a node that has just migrated the store is using it.
+    let require_unchanged = format!(
+        "DO $$ BEGIN IF (SELECT version FROM {}) <> {} THEN RAISE 'another node has migrated the store'; END IF; END $$",
+        schema.meta, from.version
+    );
+    let lock_out = include_str!("lock_out.sql");
+    let fence = include_str!("fence.sql");
+    Ok(Some(format!(
+        "{require_unchanged};\n{lock_out}\n{scripts}\n{fence}"
+    )))
 }
 
 /// Gives a meta table from an earlier release its primary key. Without one, a table that is in a
@@ -92,15 +127,6 @@ async fn ensure_key(pool: &Pool, meta: &str, key: &str) -> Result<(), StoreError
     Ok(())
 }
 
-fn altered_tables(script: &str) -> Vec<&str> {
-    let statements = script.split("ALTER TABLE ").skip(1);
-    let mut tables: Vec<_> = statements
-        .filter_map(|rest| rest.split_whitespace().next())
-        .collect();
-    tables.dedup();
-    tables
-}
-
 /// Runs DDL as one transaction, on one node at a time.
 pub(super) async fn alter(
     pool: &Pool,
@@ -109,9 +135,9 @@ pub(super) async fn alter(
     script: &str,
 ) -> Result<(), StoreError> {
     let script = format!(
-        "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = 0; SET LOCAL enable_seqscan = on;
-         SET LOCAL client_min_messages = warning; SELECT pg_advisory_xact_lock(hashtext('{meta}'));
+        "{}; SET LOCAL enable_seqscan = on; SET LOCAL client_min_messages = warning;
          SET LOCAL lock_timeout = {}; {script}; {}",
+        take_turn(meta),
         POSTGRES_LOCK_TIMEOUT.as_millis(),
         owners::transfer_new()
     );
@@ -231,7 +257,7 @@ async fn build_index(database: &Database, index: Index) -> Result<(), StoreError
     let schema = &database.namespace.quoted;
     let name = format!("{schema}.{}", index.name);
     let parameters: [(&(dyn ToSql + Sync), _); _] = [(&name, Type::TEXT)];
-    // Two builds on one table would deadlock, so all share the lock that released versions take.
+    // Two builds on one table would deadlock, so all share one lock.
     let lock_name = format!("{schema}.akt_records_order");
     let lock_key: [(&(dyn ToSql + Sync), _); _] = [(&lock_name, Type::TEXT)];
 

@@ -55,12 +55,12 @@ use tokio_postgres::Row;
 
 use self::connection::Profile;
 use self::error::{explain_system_columns, is_not_ready};
-use self::migrate::{Revisions, ensure_indexes, migrate};
+use self::migrate::{ensure_indexes, migrate};
 use self::password::Password;
 use self::pool::{Database, Pool};
 use self::slices::LockedSlices;
 use self::vacuum::VacuumCheck;
-use super::schema::Schema;
+use super::schema::{Schema, Script};
 use super::{
     Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
     ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome, int,
@@ -73,8 +73,13 @@ use crate::persistence::{epochs, polling, startup};
 
 const SCHEMA: Schema = Schema {
     meta: "akt_meta",
-    versions: &[include_str!("v1.sql"), include_str!("v2.sql")],
-    revisions: &[include_str!("r1.sql"), include_str!("r2.sql")],
+    scripts: &[
+        Script::new(1, 0, include_str!("v1.sql")),
+        Script::new(2, 0, include_str!("v2.sql")),
+        Script::new(2, 1, include_str!("r1.sql")),
+        Script::new(2, 2, include_str!("r2.sql")),
+        Script::new(3, 2, include_str!("v3.sql")),
+    ],
 };
 
 /// A store in a PostgreSQL database, version 13 or later.
@@ -95,7 +100,6 @@ const SCHEMA: Schema = Schema {
 #[derive(Clone)]
 pub struct PostgresStore {
     id: u64,
-    revisions: Revisions,
     /// Commits have their own limit, so that mass recovery does not delay them.
     writers: Pool,
     readers: Pool,
@@ -135,7 +139,8 @@ impl PostgresStore {
     ///
     /// # Errors
     /// Fails if the URL is invalid, the server cannot be reached or lacks the system columns `ctid`
-    /// and `xmax`, or the tables are newer or incomplete.
+    /// and `xmax`, or the tables are newer or incomplete. It also fails if the tables must be migrated,
+    /// and the role does not own them or another session keeps using them.
     /// It waits up to 30 s for a server that reports that it is full or starting.
     pub async fn connect(url: &str) -> Result<Self, StoreError> {
         Box::pin(Self::open(url, None)).await
@@ -197,7 +202,6 @@ impl PostgresStore {
         let sizes = database.pool_settings();
         let mut store = Self {
             id: 0,
-            revisions: Revisions::Missing,
             writers: database.pool(sizes.writers, Profile::Own),
             readers: database.pool(sizes.readers, Profile::Own),
             tables: database.pool(sizes.projections, Profile::Server),
@@ -213,14 +217,12 @@ impl PostgresStore {
         // Some servers that speak PostgreSQL's protocol lack these columns. Without this check, a node
         // would start, and fail at its first reminder.
         const SELECT_ID: &str = "SELECT id, ctid::text, xmax::text FROM akt_meta";
-        self.revisions = migrate(&self.writers, &SCHEMA, "id").await?;
+        migrate(&self.writers, &SCHEMA, "id").await?;
         let rows = self.writers.query(SELECT_ID, &[]).await;
         let rows = rows.map_err(explain_system_columns)?;
         self.id = rows.first().map_or(0, |row| number(row, 0));
         Box::pin(objects::check_at_start(&self.writers)).await?;
-        if self.revisions == Revisions::Complete {
-            ensure_indexes(&self.writers).await?;
-        }
+        ensure_indexes(&self.writers).await?;
         self.writers
             .database
             .index_tables
@@ -444,7 +446,7 @@ impl Store for PostgresStore {
     }
 
     fn entries(&self) -> Option<&dyn EntryStore> {
-        (self.revisions == Revisions::Complete).then_some(self)
+        Some(self)
     }
 
     fn projections(&self) -> &dyn ProjectionStore {
@@ -456,7 +458,7 @@ impl Store for PostgresStore {
     }
 
     fn indexed(&self) -> Option<&dyn IndexedStore> {
-        (self.revisions == Revisions::Complete).then_some(self)
+        Some(self)
     }
 
     fn due<'a>(

@@ -19,9 +19,6 @@ BEGIN
     -- Logical replication does not copy sequences, and finding the highest ordinal would read every reminder.
     -- So the sequence is advanced to the time in microseconds, which grows faster than it. A sample covers
     -- a wrong clock, and tells a role that may not advance the sequence whether it can do without.
-    IF NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = 'akt_records'::regclass AND attname = 'ordinal') THEN
-        RETURN;
-    END IF;
     SELECT max(ordinal) INTO stored FROM (SELECT ordinal FROM akt_records WHERE due IS NOT NULL LIMIT 10000) sample;
     -- The next commit flushes this change too.
     SET LOCAL synchronous_commit = off;

@@ -17,7 +17,8 @@ const MISOWNED: &str = "
             'akt_index_values', 'akt_projection_tables', 'akt_keys', 'akt_keys_meta'
         ) UNION ALL
         SELECT 'FUNCTION', oid::regprocedure::text, proowner, pronamespace, xmin FROM pg_proc WHERE proname IN (
-            'akt_claim_values', 'akt_begin_build', 'akt_fill_index', 'akt_drop_index', 'akt_entity_changed'
+            'akt_claim_values', 'akt_begin_build', 'akt_fill_index', 'akt_drop_index', 'akt_entity_changed',
+            'akt_check_writer'
         )
     ) o (type, name, holder, namespace, creator) ON namespace = e.relnamespace AND holder <> e.relowner
     WHERE e.oid = to_regclass('akt_entities')";

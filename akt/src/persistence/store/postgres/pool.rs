@@ -33,6 +33,9 @@ const TIMEOUTS: [&str; 2] = [
     "idle_in_transaction_session_timeout = '5s'",
 ];
 
+/// Tells the triggers of `fence.sql` that the session is not one of an earlier release.
+const SCHEMA_MARK: &str = "akt.schema = 3";
+
 /// The `statement_timeout` above.
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(8);
 
@@ -182,7 +185,7 @@ impl Database {
         profile: Profile,
     ) -> Result<(), StoreError> {
         let search_path = format!("search_path = {}", self.namespace.quoted);
-        let mut settings = vec![search_path.as_str()];
+        let mut settings = vec![search_path.as_str(), SCHEMA_MARK];
         settings.extend(TIMEOUTS);
         if profile == Profile::Own {
             settings.extend_from_slice(OWN_STATEMENTS);

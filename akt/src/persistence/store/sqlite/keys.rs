@@ -6,20 +6,19 @@ use std::sync::Arc;
 use rusqlite::{Connection, Row, TransactionBehavior};
 use tokio::sync::Mutex;
 
-use super::migrate::migrate;
+use super::migrate::{connect_upgraded, migrate};
 use super::open_file::OpenFile;
 use super::{blocking, connect, failed};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
 use crate::persistence::encryption::{KeyStore, StoredKey};
 use crate::persistence::journal::unavailable;
-use crate::persistence::store::schema::Schema;
+use crate::persistence::store::schema::{Schema, Script};
 use crate::persistence::store::{EntityId, StoreFuture, int};
 
 const SCHEMA: Schema = Schema {
     meta: "akt_keys_meta",
-    versions: &[VERSION_1],
-    revisions: &[],
+    scripts: &[Script::new(1, 0, VERSION_1)],
 };
 
 const VERSION_1: &str = "
@@ -63,7 +62,7 @@ impl SqliteKeyStore {
         path.parent()
             .map_or(Ok(()), std::fs::create_dir_all)
             .map_err(invalid)?;
-        let mut writer = connect(&path).map_err(failed)?;
+        let mut writer = connect_upgraded(&path)?;
         writer
             .execute_batch("PRAGMA secure_delete = ON; PRAGMA wal_autocheckpoint = 1000")
             .map_err(failed)?;

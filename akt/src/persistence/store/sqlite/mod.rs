@@ -24,7 +24,7 @@ use rusqlite::{Connection, ErrorCode, Transaction, TransactionBehavior};
 use tokio::sync::Mutex;
 
 use self::open_file::OpenFile;
-use super::schema::Schema;
+use super::schema::{Schema, Script};
 use super::{
     Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
     ProjectionStore, Record, SliceRange, Store, StoreFuture, Write, WriteOutcome,
@@ -36,8 +36,12 @@ use crate::persistence::journal::unavailable;
 
 const SCHEMA: Schema = Schema {
     meta: "akt_meta",
-    versions: &[include_str!("v1.sql"), include_str!("v2.sql")],
-    revisions: &[include_str!("r1.sql")],
+    scripts: &[
+        Script::new(1, 0, include_str!("v1.sql")),
+        Script::new(2, 0, include_str!("v2.sql")),
+        Script::new(2, 1, include_str!("r1.sql")),
+        Script::new(3, 1, include_str!("v3.sql")),
+    ],
 };
 
 /// The growth of the write-ahead log, in pages, after which it is checkpointed.
@@ -67,7 +71,8 @@ impl SqliteStore {
     /// Opens the file, creating it and its directory if necessary, and migrates its schema.
     ///
     /// # Errors
-    /// Fails if the file cannot be opened, is not a database, or has a newer schema.
+    /// Fails if the file cannot be opened, is not a database, or has a newer schema. It also fails if the
+    /// schema has an earlier version, and another process keeps the file open for 3 s.
     pub async fn open(path: impl Into<PathBuf>) -> Result<Self, StoreError> {
         let path = path.into();
         let open = move || {
@@ -89,7 +94,7 @@ impl SqliteStore {
 
     /// Opens the store's connections to an absolute path or a `file:` URI.
     fn connect_all(path: &Path) -> Result<Self, StoreError> {
-        let mut writer = connect(path).map_err(failed)?;
+        let mut writer = migrate::connect_upgraded(path)?;
         migrate::migrate(&mut writer, &SCHEMA)?;
         let id: i64 = writer
             .query_row("SELECT id FROM akt_meta", [], |row| row.get(0))

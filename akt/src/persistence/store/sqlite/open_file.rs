@@ -1,7 +1,8 @@
-//! Notices if the database file is replaced, moved or deleted while it is open.
+//! Asks the operating system about an open database file: whether it is still at its path, and which other
+//! process has it open.
 //!
-//! SQLite does not check this in WAL mode. It keeps committing to the file that it has open, and the
-//! next start reads the other one.
+//! In WAL mode, SQLite does not notice that the file was replaced, moved or deleted. It keeps committing to
+//! the file that it has open, and the next start reads the other one.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -20,7 +21,7 @@ pub(super) struct OpenFile {
 }
 
 /// No other file can get this ID while the connection keeps its own open.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct FileId {
     device: u64,
     inode: u64,
@@ -82,6 +83,39 @@ impl OpenFile {
             _ => Ok(()),
         }
     }
+}
+
+/// Describes another process that has a lock on the file, as each open connection does in WAL mode.
+#[cfg(unix)]
+pub(super) fn other_process(path: &Path) -> Result<Option<String>, StoreError> {
+    use std::collections::btree_map::{BTreeMap, Entry};
+
+    use rustix::process::{Flock, FlockType, fcntl_getlk};
+
+    /// These are never closed, because that would release the locks of this process's connections.
+    static FILES: parking_lot::Mutex<BTreeMap<Option<FileId>, fs::File>> =
+        parking_lot::Mutex::new(BTreeMap::new());
+
+    let find_lock = || -> std::io::Result<Option<Flock>> {
+        let mut files = FILES.lock();
+        let file = match files.entry(FileId::of(&fs::metadata(path)?)) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => entry.insert(fs::File::open(path)?),
+        };
+        Ok(fcntl_getlk(&*file, &Flock::from(FlockType::WriteLock))?)
+    };
+    let lock = find_lock().map_err(|error| StoreError::new(StoreErrorKind::Config, error))?;
+    // A process in another container has no ID here.
+    Ok(lock.map(|lock| match lock.pid {
+        Some(pid) => format!("the process {}", pid.as_raw_nonzero()),
+        None => "another process".to_owned(),
+    }))
+}
+
+/// Finds none, because the caller has locked the file exclusively on this platform.
+#[cfg(not(unix))]
+pub(super) fn other_process(_: &Path) -> Result<Option<String>, StoreError> {
+    Ok(None)
 }
 
 #[cfg(all(unix, feature = "testkit"))]

@@ -1,4 +1,3 @@
--- Version 0.1.1 inserts into `akt_records` by position, so that table cannot get another column.
 ALTER TABLE akt_entities ADD COLUMN summary BLOB;
 
 -- An index ends with the rowid, and a new row gets a higher one than all existing rows.
