@@ -11,10 +11,9 @@ impl NodeBuilder {
     /// durable kinds on the same store. `false` only reports it, and suits a single node whose
     /// replacement must start before it is told to stop.
     ///
-    /// Without this call, [`Defaults::V1`](crate::Defaults::V1) only reports it, and
-    /// [`Defaults::V2`](crate::Defaults::V2) refuses the start in fewer cases than `true` does:
+    /// Without this call, the start is refused in fewer cases than with `true`:
     ///
-    /// | Case | `V2` | `true` |
+    /// | Case | Default | `true` |
     /// |---|---|---|
     /// | The store lists a node that has crashed | Starts after 1.5 s, or more on a slow store | Starts after 5 s |
     /// | The other node is shutting down | Waits for up to 60 s | The same |

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use akt::Defaults::{self, V1, V2};
 use akt::node::{NodeBuilder, NodeError};
 use akt::persistence::StoreSource;
 use akt::persistence::store::EntityId;
@@ -22,8 +21,8 @@ const LIST_ERROR: &str = "another cluster hosts `List` on the same store";
 /// The longest that the record of a crashed node may delay a start.
 const RESTART_DELAY: Duration = Duration::from_millis(1700);
 
-fn list_host(store: impl Into<StoreSource>, defaults: Defaults) -> NodeBuilder {
-    builder(store).defaults(defaults).grain::<List>()
+fn list_host(store: impl Into<StoreSource>) -> NodeBuilder {
+    builder(store).grain::<List>()
 }
 
 async fn assert_refused(node: NodeBuilder) {
@@ -32,7 +31,12 @@ async fn assert_refused(node: NodeBuilder) {
 }
 
 async fn replica(store: impl Into<StoreSource>) -> Node {
-    builder(store).grain::<Strict>().start().await.unwrap()
+    builder(store)
+        .grain::<Strict>()
+        .exclusive_store(false)
+        .start()
+        .await
+        .unwrap()
 }
 
 async fn exclusive(store: impl Into<StoreSource>) -> Result<Node, NodeError> {
@@ -127,31 +131,22 @@ async fn record_of_a_crashed_node_expires_without_a_report() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn second_node_is_refused_by_its_defaults_or_its_own_setting() {
-    let cases = [
-        (V1, None, false),
-        (V1, Some(true), true),
-        (V2, None, true),
-        (V2, Some(false), false),
-    ];
-    for first_defaults in [V1, V2] {
-        for (defaults, is_exclusive, is_refused) in cases {
-            let store = MemoryStore::new();
-            let first = list_host(store.clone(), first_defaults);
-            let first = first.start().await.unwrap();
-            list(&first, "a").push(8).await.unwrap();
-            let mut second = list_host(store, defaults);
-            if let Some(is_exclusive) = is_exclusive {
-                second = second.exclusive_store(is_exclusive);
-            }
-            if is_refused {
-                assert_refused(second).await;
-                list(&first, "a").push(100).await.unwrap();
-            } else {
-                second.start().await.unwrap().shutdown().await;
-            }
-            first.shutdown().await;
+async fn second_node_is_refused_unless_it_allows_sharing() {
+    for (is_exclusive, is_refused) in [(None, true), (Some(true), true), (Some(false), false)] {
+        let store = MemoryStore::new();
+        let first = list_host(store.clone()).start().await.unwrap();
+        list(&first, "a").push(8).await.unwrap();
+        let mut second = list_host(store);
+        if let Some(is_exclusive) = is_exclusive {
+            second = second.exclusive_store(is_exclusive);
         }
+        if is_refused {
+            assert_refused(second).await;
+            list(&first, "a").push(100).await.unwrap();
+        } else {
+            second.start().await.unwrap().shutdown().await;
+        }
+        first.shutdown().await;
     }
 }
 
@@ -159,11 +154,11 @@ async fn second_node_is_refused_by_its_defaults_or_its_own_setting() {
 async fn running_node_is_noticed_at_any_phase_of_its_reads_and_on_a_slow_store() {
     for latency in [0, 50, 400].map(Duration::from_millis) {
         let store = MemoryStore::new();
-        let _first = list_host(store.clone(), V2).start().await.unwrap();
+        let _first = list_host(store.clone()).start().await.unwrap();
         store.inject(Fault::Slow(latency));
         for tenths in 0..10 {
             tokio::time::sleep(secs(3) + tenths * secs(1) / 10).await;
-            assert_refused(list_host(store.clone(), V2)).await;
+            assert_refused(list_host(store.clone())).await;
         }
     }
 }
@@ -176,7 +171,7 @@ async fn node_starts_after_crashes_and_on_the_copy_of_a_store_in_use() {
     let mut originals = Vec::new();
     for item in 1..5 {
         let began = Instant::now();
-        let node = list_host(store.clone(), V2).start().await.unwrap();
+        let node = list_host(store.clone()).start().await.unwrap();
         assert_eq!(list(&node, "a").push(item).await, Ok(item));
         assert!(began.elapsed() <= RESTART_DELAY, "{:?}", began.elapsed());
         originals.push(node);
@@ -190,7 +185,7 @@ async fn node_starts_after_crashes_and_on_the_copy_of_a_store_in_use() {
 async fn replacement_waits_for_a_node_that_is_stopping() {
     for (signal_delay, shutdown_time) in [(0, 0), (5, 0), (0, 25), (5, 25)] {
         let store = MemoryStore::new();
-        let old = list_host(store.clone(), V2).system(|system| system.shutdown_timeout(secs(30)));
+        let old = list_host(store.clone()).system(|system| system.shutdown_timeout(secs(30)));
         let old = old.start().await.unwrap();
         let drain = move || tokio::time::sleep(secs(shutdown_time));
         let system = old.system();
@@ -200,7 +195,7 @@ async fn replacement_waits_for_a_node_that_is_stopping() {
             old.shutdown().await;
         };
         let start = async {
-            let _new = list_host(store.clone(), V2).start().await.unwrap();
+            let _new = list_host(store.clone()).start().await.unwrap();
             assert_eq!(hosts(&store).await, 1);
         };
         tokio::join!(stop, start);
@@ -212,12 +207,12 @@ async fn one_of_several_nodes_that_start_together_is_admitted() {
     for gap in [0, 10, 100, 700].map(Duration::from_millis) {
         // The record of a crashed node keeps all of them waiting.
         let original = MemoryStore::new();
-        let _crashed = list_host(original.clone(), V2).start().await.unwrap();
+        let _crashed = list_host(original.clone()).start().await.unwrap();
         let store = original.backup();
         store.inject(Fault::Slow(secs(1) / 100));
         let start = async |number: u32| {
             tokio::time::sleep(number * gap).await;
-            list_host(store.clone(), V2).start().await
+            list_host(store.clone()).start().await
         };
         let started = join_all((0..3).map(start)).await;
         assert_eq!(started.iter().flatten().count(), 1, "{gap:?}");
@@ -227,12 +222,12 @@ async fn one_of_several_nodes_that_start_together_is_admitted() {
 #[tokio::test(start_paused = true)]
 async fn default_refuses_no_tool_no_other_kind_and_no_store_without_the_list() {
     let store = MemoryStore::new();
-    let _running = list_host(store.clone(), V2).start().await.unwrap();
+    let _running = list_host(store.clone()).start().await.unwrap();
     let began = Instant::now();
-    list_host(store.clone(), V2).check_schema().await.unwrap();
-    let other_kind = builder(store.clone()).defaults(V2).grain::<Strict>();
-    let unindexed = list_host(Unindexed(MemoryStore::new()), V2);
-    for node in [builder(store.clone()).defaults(V2), other_kind, unindexed] {
+    list_host(store.clone()).check_schema().await.unwrap();
+    let other_kind = builder(store.clone()).grain::<Strict>();
+    let unindexed = list_host(Unindexed(MemoryStore::new()));
+    for node in [builder(store.clone()), other_kind, unindexed] {
         node.start().await.unwrap();
     }
     assert!(began.elapsed() < secs(1));
@@ -243,20 +238,24 @@ async fn default_refuses_no_tool_no_other_kind_and_no_store_without_the_list() {
 async fn node_that_cannot_list_itself_starts_with_a_warning() {
     let warnings = Warnings::capture();
     let store = MemoryStore::new();
-    let earlier = list_host(store.clone(), V2).start().await.unwrap();
+    let earlier = list_host(store.clone()).start().await.unwrap();
     earlier.shutdown().await;
     store.inject(Fault::Full);
-    list_host(store, V2).start().await.unwrap();
+    list_host(store).start().await.unwrap();
     assert!(warnings.take().contains("without knowing"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn reads_catch_up_with_a_second_node_that_was_not_refused() {
     let store = MemoryStore::new();
-    let first = list_host(store.clone(), V2).start().await.unwrap();
+    let first = list_host(store.clone()).start().await.unwrap();
     let here = list(&first, "a");
     here.push(8).await.unwrap();
-    let second = list_host(store.clone(), V1).start().await.unwrap();
+    let second = list_host(store.clone())
+        .exclusive_store(false)
+        .start()
+        .await
+        .unwrap();
     list(&second, "a").push(100).await.unwrap();
     pass(3).await;
     assert_eq!(here.items().await, Ok(vec![8, 100]));
@@ -268,7 +267,7 @@ async fn reads_catch_up_with_a_second_node_that_was_not_refused() {
     assert_eq!(here.items().await, Ok(vec![8, 100, 1]));
 
     // Neither a node that is alone nor one that refuses another needs the store for reads.
-    assert_refused(list_host(store.clone(), V2)).await;
+    assert_refused(list_host(store.clone())).await;
     pass(2).await;
     store.inject(Fault::Unreachable);
     pass(15).await;
@@ -282,7 +281,7 @@ async fn postgres_refuses_a_second_replica() {
     let first = replica(url.as_str()).await;
     let error = exclusive(url.as_str()).await.unwrap_err().to_string();
     assert!(error.contains(ERROR), "{error}");
-    let second = builder(url.as_str()).defaults(V2).grain::<Strict>();
+    let second = builder(url.as_str()).grain::<Strict>();
     let error = second.start().await.unwrap_err().to_string();
     assert!(error.contains(ERROR), "{error}");
     first.shutdown().await;

@@ -4,7 +4,7 @@
 //! So it begins only while no such host is listed, and each write of such a host's record removes it. Both
 //! are writes of the same row, which orders them.
 //!
-//! Version 0.1.4 lists itself without updating the state. The state therefore names the sequence that
+//! Version 0.1.4 listed its hosts without updating the state. The state therefore names the sequence that
 //! its write has given the row, and counts as empty at any other.
 
 use std::collections::BTreeMap;

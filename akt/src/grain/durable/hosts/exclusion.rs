@@ -30,13 +30,13 @@ const RUNNING_WAIT: Duration = Duration::from_secs(8);
 /// How long a start waits for a host that is shutting down.
 const STOPPING_WAIT: Duration = Duration::from_secs(60);
 
-/// The extension that says whether a conflict refuses the start, whatever the defaults.
+/// The extension with the program's choice of whether a conflict refuses the start.
 pub(crate) struct ExclusiveStore(pub(crate) bool);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Exclusion {
     Off,
-    /// The defaults have selected it. It refuses only a node that would bring an unrelated cluster to
+    /// The program has made no choice. It refuses only a node that would bring an unrelated cluster to
     /// the store, and no node for lack of an answer.
     ByDefault,
     /// The program has asked for it, so the start also fails if the check cannot be made.
@@ -75,8 +75,8 @@ impl StartCheck {
     pub(in crate::grain) fn begin(system: &ActorSystem) -> Arc<Self> {
         let exclusion = match system.extension::<ExclusiveStore>().as_deref() {
             Some(ExclusiveStore(true)) => Exclusion::Required,
-            None if system.switches().refuses_shared_store => Exclusion::ByDefault,
-            Some(ExclusiveStore(false)) | None => Exclusion::Off,
+            None => Exclusion::ByDefault,
+            Some(ExclusiveStore(false)) => Exclusion::Off,
         };
         system.extension_or(|| Self {
             exclusion,

@@ -42,14 +42,14 @@ pub(super) struct HostRecord {
     pub(super) kinds: Vec<KindId>,
     /// The kinds whose grains each have one home datacenter.
     pub(super) with_home: Vec<KindId>,
-    /// One for each of `kinds`. Version 0.1.4 has none.
+    /// One for each of `kinds`. A record that 0.1.4 has left has none.
     pub(super) schemas: Vec<HostedSchema>,
     pub(super) heartbeat: u64,
     /// Some of the addresses at which it looks for its cluster.
     pub(super) seeds: Vec<String>,
     /// When its start began, in milliseconds since the Unix epoch, as long as that may be refused.
     ///
-    /// This and `is_stopping` are current only as of a heartbeat. Releases before 0.1.5 set neither.
+    /// This and `is_stopping` are current only as of a heartbeat.
     pub(super) starting_since: Option<u64>,
     pub(super) is_stopping: bool,
 }

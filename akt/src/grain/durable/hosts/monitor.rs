@@ -180,9 +180,7 @@ impl Monitor {
         self.journal
             .sharing
             .set_listed(began, findings.shared.clone());
-        if self.cluster.system().switches().checks_shared_grains {
-            self.contest_grains();
-        }
+        self.contest_grains();
         self.report(findings);
         if needs_heartbeat {
             self.write_heartbeat(store).await?;
