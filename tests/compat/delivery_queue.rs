@@ -1,5 +1,5 @@
-//! Reads redb delivery stores: one written by commit 515f845 (`.ci/compat 515f845 samples`), one that
-//! records the message types of its queues, and one with a rejected message.
+//! Reads redb delivery stores: those that 0.1.0 and 0.1.5 wrote, one that records the message types of
+//! its queues, and one with a rejected message.
 
 use std::fmt::Debug;
 use std::path::{Path, PathBuf};
@@ -126,6 +126,59 @@ async fn producer_redelivers_unconfirmed_messages_before_new_ones() {
         .collect();
     assert_eq!(consumer.received().await.unwrap(), expected);
     system.shutdown().await;
+}
+
+#[actor]
+struct Printer(Vec<(u64, String)>);
+
+#[handlers]
+impl Printer {
+    #[handler(message)]
+    fn print(&mut self, page: Delivery<String>) {
+        self.0.push((page.id().seq, page.into_message()));
+    }
+
+    #[handler]
+    pub fn printed(&self) -> Vec<(u64, String)> {
+        self.0.clone()
+    }
+}
+
+/// A producer of 0.1.5 left the pages 2 and 4 rejected, and the pages 6 to 8 unconfirmed.
+#[tokio::test]
+async fn producer_continues_with_rejected_and_unconfirmed_messages() {
+    let file = StoreFile::decompress("pages", include_bytes!("delivery-5cc8cb89.redb.zst"));
+    let store = DeliveryStore::open(&file.0).await.unwrap();
+    let system = ActorSystem::new("compat").unwrap();
+    let printer = system.spawn(Printer(Vec::new())).await.unwrap();
+    let producer = Delivery::to(&printer)
+        .named("pages")
+        .durable(store.queue("pages"))
+        .start(&system)
+        .await
+        .unwrap();
+
+    let rejected = producer.rejected().await.unwrap();
+    let found = rejected
+        .iter()
+        .map(|it| (it.id.seq, it.message.as_str(), it.attempts, &*it.reason));
+    let expected = [
+        (2, "page 2", 2, "out of paper"),
+        (4, "page 4", 2, "out of paper"),
+    ];
+    assert_eq!(Vec::from_iter(found), expected);
+
+    producer.discard_rejected(&rejected[0].id).await.unwrap();
+    let receipt = producer.resend_rejected(&rejected[1].id).await.unwrap();
+    let confirmed = timeout(Duration::from_secs(60), receipt.confirmed());
+    confirmed.await.unwrap().unwrap();
+    let expected = [(6, "page 6"), (7, "page 7"), (8, "page 8"), (9, "page 4")];
+    let expected = expected.map(|(seq, page)| (seq, page.to_owned()));
+    assert_eq!(printer.printed().await.unwrap(), expected);
+
+    system.shutdown().await;
+    let left = store.queue::<String>("pages").load(0).await.unwrap();
+    assert_eq!((left.unconfirmed.len(), left.rejected.len()), (0, 0));
 }
 
 /// Stored in `delivery-types-1.redb.zst`. Do not change it.

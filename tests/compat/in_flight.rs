@@ -3,13 +3,15 @@
 
 use std::fs;
 use std::io::Write;
+use std::time::{Duration, UNIX_EPOCH};
 
 use akt::persistence::{StoreSource, backup};
+use futures_util::future::join_all;
 use tempfile::NamedTempFile;
 use tokio_postgres::NoTls;
 
-use super::samples::{self, Mode, ROUNDS, Release};
-use super::workload;
+use super::samples::{self, ALL_DUE, Mode, ROUNDS, Release};
+use super::workload::{self, Sequence, retry, wait_for};
 
 async fn check_completes(store: &str, release: Release, mode: Mode) {
     let mut totals = workload::projection();
@@ -66,97 +68,9 @@ async fn restore(url: &str, release: Release, mode: Mode) {
 }
 
 async fn check_postgres(release: Release, mode: Mode) {
-    let url = database(&format!("{}_{}", release.commit(), mode.name())).await;
+    let url = database(&release.database(mode)).await;
     restore(&url, release, mode).await;
     check_database(&url, release, mode).await;
-}
-
-#[tokio::test]
-async fn sqlite_plain_0_1_1() {
-    check_sqlite(Release::V0_1_1, Mode::Plain).await;
-}
-
-#[tokio::test]
-async fn sqlite_encrypted_0_1_1() {
-    check_sqlite(Release::V0_1_1, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_plain_0_1_1() {
-    check_postgres(Release::V0_1_1, Mode::Plain).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_encrypted_0_1_1() {
-    check_postgres(Release::V0_1_1, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-async fn sqlite_plain_0_1_2() {
-    check_sqlite(Release::V0_1_2, Mode::Plain).await;
-}
-
-#[tokio::test]
-async fn sqlite_encrypted_0_1_2() {
-    check_sqlite(Release::V0_1_2, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_plain_0_1_2() {
-    check_postgres(Release::V0_1_2, Mode::Plain).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_encrypted_0_1_2() {
-    check_postgres(Release::V0_1_2, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-async fn sqlite_plain_0_1_3() {
-    check_sqlite(Release::V0_1_3, Mode::Plain).await;
-}
-
-#[tokio::test]
-async fn sqlite_encrypted_0_1_3() {
-    check_sqlite(Release::V0_1_3, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_plain_0_1_3() {
-    check_postgres(Release::V0_1_3, Mode::Plain).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_encrypted_0_1_3() {
-    check_postgres(Release::V0_1_3, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-async fn sqlite_plain_0_1_4() {
-    check_sqlite(Release::V0_1_4, Mode::Plain).await;
-}
-
-#[tokio::test]
-async fn sqlite_encrypted_0_1_4() {
-    check_sqlite(Release::V0_1_4, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_plain_0_1_4() {
-    check_postgres(Release::V0_1_4, Mode::Plain).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_encrypted_0_1_4() {
-    check_postgres(Release::V0_1_4, Mode::Encrypted).await;
 }
 
 /// The projection's own table, which only an export in format 2 includes.
@@ -192,7 +106,7 @@ async fn check_sqlite_import(release: Release, mode: Mode) {
 }
 
 async fn check_postgres_import(release: Release, mode: Mode) {
-    let url = database(&format!("import_{}_{}", release.commit(), mode.name())).await;
+    let url = database(&format!("import_{}", release.database(mode))).await;
     import(&release.sample(mode, "akt"), &url, mode).await;
     if !release.exports_tables() {
         execute(&url, TOTALS).await;
@@ -200,77 +114,56 @@ async fn check_postgres_import(release: Release, mode: Mode) {
     check_completes(&url, release, mode).await;
 }
 
+/// Declares a test for each of a release's samples on each store.
+macro_rules! check_release {
+    ($module:ident, $release:ident: $($kind:ident),+) => {
+        mod $module {
+            use super::*;
+
+            const RELEASE: Release = Release::$release;
+
+            $(check_release!(@$kind);)+
+        }
+    };
+    (@databases) => {
+        check_release!(@modes sqlite, check_sqlite);
+        check_release!(@modes postgres, check_postgres, #[ignore = "needs PostgreSQL"]);
+    };
+    (@exports) => {
+        check_release!(@modes sqlite_imports, check_sqlite_import);
+        check_release!(@modes postgres_imports, check_postgres_import, #[ignore = "needs PostgreSQL"]);
+    };
+    (@modes $module:ident, $check:ident $(, #[$attribute:meta])?) => {
+        mod $module {
+            use super::*;
+
+            #[tokio::test]
+            $(#[$attribute])?
+            async fn plain() {
+                $check(RELEASE, Mode::Plain).await;
+            }
+
+            #[tokio::test]
+            $(#[$attribute])?
+            async fn encrypted() {
+                $check(RELEASE, Mode::Encrypted).await;
+            }
+        }
+    };
+}
+
+check_release!(v0_1_1, V0_1_1: databases);
+check_release!(v0_1_2, V0_1_2: databases, exports);
+check_release!(v0_1_3, V0_1_3: databases, exports);
+check_release!(v0_1_4, V0_1_4: databases, exports);
+check_release!(v0_1_5_v1, V0_1_5V1: databases, exports);
+check_release!(v0_1_5_v2, V0_1_5V2: databases, exports);
+
 /// `akt store export` wrote the file from the encrypted SQLite sample of 0.1.1.
 #[tokio::test]
 async fn imports_export_format_1() {
     let export = fs::read("compat/export-1.akt").unwrap();
     check_sqlite_export(&export, Release::V0_1_1, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-async fn sqlite_imports_plain_0_1_2() {
-    check_sqlite_import(Release::V0_1_2, Mode::Plain).await;
-}
-
-#[tokio::test]
-async fn sqlite_imports_encrypted_0_1_2() {
-    check_sqlite_import(Release::V0_1_2, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_imports_plain_0_1_2() {
-    check_postgres_import(Release::V0_1_2, Mode::Plain).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_imports_encrypted_0_1_2() {
-    check_postgres_import(Release::V0_1_2, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-async fn sqlite_imports_plain_0_1_3() {
-    check_sqlite_import(Release::V0_1_3, Mode::Plain).await;
-}
-
-#[tokio::test]
-async fn sqlite_imports_encrypted_0_1_3() {
-    check_sqlite_import(Release::V0_1_3, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_imports_plain_0_1_3() {
-    check_postgres_import(Release::V0_1_3, Mode::Plain).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_imports_encrypted_0_1_3() {
-    check_postgres_import(Release::V0_1_3, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-async fn sqlite_imports_plain_0_1_4() {
-    check_sqlite_import(Release::V0_1_4, Mode::Plain).await;
-}
-
-#[tokio::test]
-async fn sqlite_imports_encrypted_0_1_4() {
-    check_sqlite_import(Release::V0_1_4, Mode::Encrypted).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_imports_plain_0_1_4() {
-    check_postgres_import(Release::V0_1_4, Mode::Plain).await;
-}
-
-#[tokio::test]
-#[ignore = "needs PostgreSQL"]
-async fn postgres_imports_encrypted_0_1_4() {
-    check_postgres_import(Release::V0_1_4, Mode::Encrypted).await;
 }
 
 #[tokio::test]
@@ -285,4 +178,48 @@ async fn copies_an_encrypted_release_store_between_databases() {
     backup::copy(&via, &target, |_| {}).await.unwrap();
     execute(&target, TOTALS).await;
     check_completes(&target, Release::V0_1_1, Mode::Encrypted).await;
+}
+
+/// Returns whether a key of the sample is still honored after the first sweep, 40 days later.
+async fn keeps_old_keys(release: Release) -> bool {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("store.db");
+    fs::write(&path, release.sample(Mode::Plain, "sqlite")).unwrap();
+    let start = |days: u64| {
+        let now = UNIX_EPOCH + ALL_DUE + Duration::from_hours(24 * days);
+        workload::builder()
+            .read_env(false)
+            .system(|system| system.wall_clock_from(now))
+            .store(format!("sqlite:{}", path.display()).as_str())
+            .start()
+    };
+
+    // This build's own key in the same grain shows when the sweep has passed it.
+    let node = start(0).await.unwrap();
+    let sequence = node.grain::<Sequence>(0);
+    let stored = retry(|| sequence.advance().idempotency_key("witness")).await;
+    node.shutdown().await;
+
+    let node = start(40).await.unwrap();
+    let sequence = node.grain::<Sequence>(0);
+    let witness = || sequence.advance().idempotency_key("witness");
+    wait_for("the reply to the expired key", &(stored + 1), witness).await;
+    let reply = retry(|| sequence.advance().idempotency_key("round-1")).await;
+    node.shutdown().await;
+    reply == 1
+}
+
+/// A key that was stored without a maximum age only begins to age with the first sweep.
+#[tokio::test]
+async fn first_sweep_deletes_only_keys_that_had_a_maximum_age() {
+    let cases = [
+        (Release::V0_1_1, true),
+        (Release::V0_1_5V1, true),
+        (Release::V0_1_5V2, false),
+    ];
+    // Each case waits for a sweep, so they overlap.
+    let checks = cases.map(|(release, is_kept)| async move {
+        assert_eq!(keeps_old_keys(release).await, is_kept, "{release:?}");
+    });
+    join_all(checks).await;
 }

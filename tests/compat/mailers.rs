@@ -1,8 +1,6 @@
 //! Extends the [workload](super::workload) with limited and delayed tasks.
 //!
-//! Shared with `.ci/fixtures/248cefbc`, which runs it in a rolling upgrade and writes the
-//! `in-flight-248cefbc` stores. It may only use the API of 248cefbc. Do not change the types or the
-//! limits: they describe data that is already on disk.
+//! Do not change the types or the limits: they describe data that is already on disk.
 
 use std::time::Duration;
 

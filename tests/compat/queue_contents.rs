@@ -1,7 +1,6 @@
 //! The messages in `delivery-515f845.redb.zst`, by sequence number.
 //!
-//! Shared with `.ci/fixtures/515f845/write_queue.rs`, which writes the file. Do not change the
-//! types or the values: they describe data that is already on disk.
+//! Do not change the types or the values: they describe data that is already on disk.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

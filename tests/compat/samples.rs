@@ -1,6 +1,6 @@
 //! What the `in-flight-*` samples hold, and how a node completes it. `akt-mongodb` shares this module.
 //!
-//! `write_sample` in `.ci/fixtures/upgrade.sh` wrote them with the released build. Each holds six
+//! `.ci/fixtures/compat/samples.sh` wrote them with the released build. Each holds six
 //! rounds of the [workload](super::workload) with their idempotency keys. No reminder has fired, the
 //! last three rounds have reached neither the inboxes nor the projection, and two sagas are waiting
 //! for approval.
@@ -10,6 +10,7 @@
 //! | 0.1.2 | The keys of each round's transactions, and two started [orders](super::orders) |
 //! | 0.1.3 | The collections and indexes of the [shelves](super::shelves), and two tasks with a checkpoint |
 //! | 0.1.4 | Two [mailings](super::mailers), whose tasks wait for a place, a rate or a delay |
+//! | 0.1.5 | Four [shipments](super::shipments) in the middle of a step or a compensation, and a projection with a part. The last writer crashed after a saga's transaction |
 
 use std::fs::{self, File};
 use std::time::{Duration, UNIX_EPOCH};
@@ -18,10 +19,10 @@ use akt::Node;
 use akt::node::NodeBuilder;
 use akt::persistence::store::{Store, StoredIndex};
 
-use super::mailers;
 use super::orders::{self, Orders};
 use super::shelves::{self, Shelves};
 use super::workload::{self, Workload};
+use super::{mailers, shipments};
 
 /// The path starts at the root of the repository, because two packages use it.
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/compat");
@@ -31,7 +32,7 @@ pub const ROUNDS: u64 = 6;
 const KEYS: u64 = 2;
 
 /// The writer's clock started at 1,000,000 s, and each reminder was due an hour after it was set.
-const ALL_DUE: Duration = Duration::from_secs(1_005_000);
+pub const ALL_DUE: Duration = Duration::from_secs(1_005_000);
 
 #[derive(Clone, Copy, PartialEq)]
 pub enum Mode {
@@ -48,22 +49,34 @@ impl Mode {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, PartialOrd)]
+#[derive(Debug, Clone, Copy, PartialEq, PartialOrd)]
 pub enum Release {
     V0_1_1,
     V0_1_2,
     V0_1_3,
     V0_1_4,
+    /// 0.1.5 with the behavior of earlier releases: sagas have XXH3 keys, and idempotency keys do not age.
+    V0_1_5V1,
+    /// 0.1.5 with the behavior of later releases.
+    V0_1_5V2,
 }
 
 impl Release {
-    pub fn commit(self) -> &'static str {
+    /// Returns the part of a sample's file name that identifies its writer.
+    fn writer(self) -> &'static str {
         match self {
             Self::V0_1_1 => "1c411a0f",
             Self::V0_1_2 => "95e08ac9",
             Self::V0_1_3 => "70ca9164",
             Self::V0_1_4 => "248cefbc",
+            Self::V0_1_5V1 => "5cc8cb89-v1",
+            Self::V0_1_5V2 => "5cc8cb89-v2",
         }
+    }
+
+    /// Returns a name for the database of a sample.
+    pub fn database(self, mode: Mode) -> String {
+        format!("{}_{}", self.writer().replace('-', "_"), mode.name())
     }
 
     fn has_orders(self) -> bool {
@@ -78,6 +91,10 @@ impl Release {
         self >= Self::V0_1_4
     }
 
+    fn has_shipments(self) -> bool {
+        self >= Self::V0_1_5V1
+    }
+
     /// Returns whether the projection names its table, which gives an export format 2.
     pub fn exports_tables(self) -> bool {
         self >= Self::V0_1_3
@@ -85,8 +102,8 @@ impl Release {
 
     /// Returns the contents of a sample.
     pub fn sample(self, mode: Mode, extension: &str) -> Vec<u8> {
-        let commit = self.commit();
-        let path = format!("{FOLDER}/in-flight-{commit}-{}.{extension}", mode.name());
+        let writer = self.writer();
+        let path = format!("{FOLDER}/in-flight-{writer}-{}.{extension}", mode.name());
         if self < Self::V0_1_3 {
             return fs::read(path).unwrap();
         }
@@ -107,10 +124,13 @@ impl Release {
         if self.has_mailers() {
             node = mailers::with_mailers(node);
         }
+        if self.has_shipments() {
+            node = shipments::with_shipments(node).projection(shipments::projection());
+        }
         node
     }
 
-    /// Checks the contents of a sample apart from its projection, and finishes its work.
+    /// Checks the contents of a sample apart from its SQL projection, and finishes its work.
     pub async fn complete(self, node: &Node) {
         let workload = workload(node);
         // The stored replies are returned, and the check shows that no handler ran again.
@@ -128,6 +148,9 @@ impl Release {
         }
         if self.has_mailers() {
             tokio::join!(mailers::finish(node, 10), mailers::finish(node, 11));
+        }
+        if self.has_shipments() {
+            complete_shipments(node).await;
         }
     }
 }
@@ -161,6 +184,17 @@ async fn complete_shelves(node: &Node) {
         shelves.check(last).await;
     }
     tokio::join!(shelves.finish_audit(10), shelves.finish_audit(11));
+}
+
+async fn complete_shipments(node: &Node) {
+    for round in 1..=ROUNDS {
+        shipments::round(node, round).await;
+    }
+    // The projection was stopped gracefully, so only a lost offset would repeat an event.
+    let repeats = shipments::check_ledgers(node, ROUNDS).await;
+    assert_eq!(repeats, 0, "the events that the ledgers got twice");
+    tokio::join!(shipments::finish(node, 10), shipments::finish(node, 11));
+    shipments::finish_settlement(node).await;
 }
 
 /// Returns the shelves' indexes with the IDs of their builds. A node that cannot use a stored index

@@ -1,8 +1,7 @@
 //! Extends the [workload](super::workload) with collections, indexes, durable tasks, views and broadcasts.
 //!
-//! Shared with `.ci/fixtures/70ca9164`, which runs it in a rolling upgrade and writes the
-//! `in-flight-70ca9164` stores. It may only use the API of 70ca9164. Do not change the types, the
-//! indexed method or what a round does: they describe data that is already on disk.
+//! Do not change the types, the indexed method or what a round does: they describe data that is already
+//! on disk.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -212,7 +211,7 @@ pub struct Shelves<'a> {
     node: &'a Node,
     /// The number of shelves that take part in rounds.
     keys: u64,
-    /// These stay open between checks, so that they follow their grains from one version to another.
+    /// These stay open between checks, so that they follow their grains from one node to another.
     views: Mutex<BTreeMap<u64, View>>,
 }
 

@@ -1,7 +1,7 @@
 //! A durable application whose exact state follows from the number of rounds that it has run.
 //!
-//! Shared with `.ci/fixtures/1c411a0f/node.rs`, which runs it in a rolling upgrade and writes the
-//! `in-flight-*` stores. It may only use the API of 1c411a0f. Do not change the types or
+//! `.ci/fixtures/compat` shares this module and its extensions. It runs them in an upgrade and writes the
+//! `in-flight-*` stores, so they must also compile against the latest release. Do not change the types or
 //! what a round does: they describe data that is already on disk.
 
 use std::collections::BTreeSet;

@@ -13,6 +13,8 @@ mod orders;
 mod samples;
 #[path = "../../../tests/compat/shelves.rs"]
 mod shelves;
+#[path = "../../../tests/compat/shipments.rs"]
+mod shipments;
 #[path = "../../../tests/compat/workload.rs"]
 mod workload;
 
@@ -25,7 +27,7 @@ use crate::support::servers::ReplicaSet;
 
 /// Runs the commands of a sample, which create the release's indexes and documents. Returns the URL.
 async fn restore(set: &ReplicaSet, release: Release, mode: Mode) -> String {
-    let name = format!("{}_{}", release.commit(), mode.name());
+    let name = release.database(mode);
     let database = set.members[0].client.database(&name);
     let sample = release.sample(mode, "bson");
     let mut commands = sample.as_slice();
@@ -57,14 +59,21 @@ async fn check_completes(release: Release) {
     }
 }
 
-#[tokio::test]
-#[ignore = "needs .ci/services"]
-async fn completes_0_1_3() {
-    check_completes(Release::V0_1_3).await;
+macro_rules! check_releases {
+    ($($name:ident: $release:ident,)+) => {
+        $(
+            #[tokio::test]
+            #[ignore = "needs .ci/services"]
+            async fn $name() {
+                check_completes(Release::$release).await;
+            }
+        )+
+    };
 }
 
-#[tokio::test]
-#[ignore = "needs .ci/services"]
-async fn completes_0_1_4() {
-    check_completes(Release::V0_1_4).await;
+check_releases! {
+    completes_0_1_3: V0_1_3,
+    completes_0_1_4: V0_1_4,
+    completes_0_1_5_v1: V0_1_5V1,
+    completes_0_1_5_v2: V0_1_5V2,
 }
