@@ -40,7 +40,8 @@ pub struct SagaCtx {
     compares_arguments: bool,
     pub(super) checks_fields: bool,
     pub(super) key_hash: KeyHash,
-    /// An upgrade of akt must not suspend a saga that an earlier version has replayed.
+    /// Not set for a saga that a release before 0.1.4 started, which the check could suspend although
+    /// its code has not changed since.
     checks_results: bool,
     /// Whether no code has gone beyond the recorded steps, so that a patch can still apply there.
     can_add_patches: bool,

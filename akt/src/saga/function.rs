@@ -196,7 +196,6 @@ impl Thread {
     /// Blocks while the function runs, as a replay would.
     fn next_step(&mut self, journal: &mut Journal) -> Option<Replayed> {
         let next = self.steps.recv().ok()?;
-        journal.is_extended |= !next.markers.is_empty();
         journal.steps.extend(next.markers);
         journal.progress = next.progress;
         self.known = journal.steps.len();

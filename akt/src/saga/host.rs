@@ -45,13 +45,8 @@ const REMINDER: &str = "wake";
 const EXPIRY_REMINDER: &str = "expire";
 
 /// Each kind is renamed to its [`Saga::NAME`].
-// The host commits its journal along with a refusal, and its keys last as long as the saga does.
-#[grain(
-    key = String,
-    name = "akt.Saga",
-    idle = "10s",
-    durable(discard_on_error = false, idempotency_max_age = "forever")
-)]
+// The host's keys last as long as the saga does.
+#[grain(key = String, name = "akt.Saga", idle = "10s", durable(idempotency_max_age = "forever"))]
 pub struct Host<S: Saga> {
     state: State,
     /// The steps of a saga that has ended, if its kind has a [`Saga::RETENTION`].
@@ -136,7 +131,8 @@ impl<S: Saga> Host<S> {
         true
     }
 
-    #[handler]
+    // The journal is committed along with a refusal, because handling any message can advance the saga.
+    #[handler(commit_on_error)]
     pub fn signal(
         &mut self,
         name: String,
@@ -150,7 +146,7 @@ impl<S: Saga> Host<S> {
         self.accept_signal(name, value, ctx)
     }
 
-    #[handler]
+    #[handler(commit_on_error)]
     pub async fn signal_existing(
         &mut self,
         name: String,
@@ -436,7 +432,6 @@ impl<S: Saga> Host<S> {
                 self.remains = remains.without_data();
             }
         }
-        self.state.mark_for_storage();
         announce(&entity, &system, engine.id, before, &self.state);
         let effects = engine.effects;
         self.apply(ctx, &entity, effects);

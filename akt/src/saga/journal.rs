@@ -3,8 +3,7 @@
 //! Inputs and results are in the stored format, so the journal loads even if their types have
 //! changed. They are redacted as a whole, since their bytes may hold redacted fields. Times are milliseconds since the Unix epoch.
 //!
-//! Version 0.1.1 drops the fields that have a default here. A journal that cannot do without them
-//! is stored as [`State::Extended`], which that version fails to load.
+//! The fields that have a default here are missing from the journals of earlier releases.
 
 use akt_macros::message;
 use bytes::Bytes;
@@ -26,6 +25,7 @@ pub enum State {
     Completed(#[redact] Bytes),
     Compensated(Cause),
     Abandoned,
+    /// Means the same as `Active`. Versions 0.1.2 to 0.1.5 stored some journals under this name.
     Extended(Journal),
 }
 
@@ -56,7 +56,8 @@ pub struct Journal {
     #[default]
     pub(super) checks_fields: bool,
     pub(super) progress: Option<String>,
-    /// Set for good once the saga has used a feature that 0.1.1 lacks.
+    /// Versions 0.1.2 to 0.1.5 set this, and nothing reads it. With `drop_fields` instead, every node would
+    /// ask its operator to erase the field from each kind of saga.
     #[default]
     pub(super) is_extended: bool,
     /// The journal only holds signals or a cancellation that came before the start. `started` is when the first did.
@@ -186,7 +187,7 @@ pub struct Pending {
 #[message(part, name = "akt.saga.KeyedAttempt")]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct KeyedAttempt {
-    /// The seed from which the key is derived. Releases before 0.1.4 store the journal's token here.
+    /// The seed from which the key is derived. Releases before 0.1.4 stored the journal's token here.
     pub(super) token: u64,
     pub(super) began: u64,
 }
@@ -265,19 +266,6 @@ impl State {
     /// Returns the keyed attempt that has no outcome yet.
     pub(super) fn keyed_attempt(&self) -> Option<KeyedAttempt> {
         self.journal()?.pending.as_ref()?.keyed
-    }
-
-    /// Selects the variant under which the journal is stored.
-    pub(super) fn mark_for_storage(&mut self) {
-        if let Some(journal) = self.journal_mut().map(std::mem::take) {
-            // Version 0.1.1 would repeat a call to another datacenter without its key.
-            let is_keyed = |pending: &Pending| pending.keyed.is_some();
-            *self = if journal.is_extended || journal.pending.as_ref().is_some_and(is_keyed) {
-                Self::Extended(journal)
-            } else {
-                Self::Active(journal)
-            };
-        }
     }
 
     /// Returns `true` if only the saga's result is left.
@@ -398,8 +386,7 @@ impl Entry {
         }
     }
 
-    /// Keeps the name in `result`, which a failed step does not need. Version 0.1.2 would drop a new
-    /// field when it moves the entry, and a later replay would then take another branch.
+    /// Keeps the name in `result`, which a failed step does not need.
     pub(super) fn set_taken_index(&mut self, index: String) {
         debug_assert!(self.failure.is_some(), "the step has no result");
         self.result = index.into();
@@ -417,7 +404,7 @@ impl Entry {
 
 impl Pending {
     /// Returns `true` for a `step` or a `compensate_with`, whose attempts share an idempotency key.
-    /// Journals of earlier releases show that only by the label, from which the ID is derived.
+    /// A journal shows that only by the label, from which the ID is derived.
     pub(super) fn is_task(&self) -> bool {
         self.label
             .trim_start_matches("compensation ")

@@ -193,7 +193,6 @@ impl KeyedAction {
                     method: call.method,
                     key: idempotency_key,
                     body: call.body.clone(),
-                    checks_arguments: false,
                 };
                 let reply = grains.ask_encoded(*kind, key, envelope.into_call(None));
                 reply.await.map(Ok)

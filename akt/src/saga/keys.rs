@@ -1,7 +1,7 @@
 //! Derives the idempotency keys of a saga's attempts.
 //!
-//! A retry can run on an earlier or a later release, which must derive the same key from the journal.
-//! So no derivation here may change.
+//! A retry can run on a later release, which must derive the same key from the journal. So no
+//! derivation here may change.
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
@@ -10,10 +10,8 @@ use super::Saga;
 use super::journal::{Entry, Journal, KeyedAttempt, Patch};
 use crate::base::identity::Identity;
 use crate::persistence::format::SAGA_KEY_PREFIX;
-use crate::system::ActorSystem;
 
-/// The patch that marks the journal of a saga with [SHA-256 keys](super::Saga::SHA256_KEYS). Releases
-/// that cannot derive those keys do not know it, so they leave the saga to another host.
+/// The patch that marks the journal of a saga with SHA-256 keys. A journal without it has XXH3 keys.
 pub(super) const SHA256_PATCH: &str = "akt.sha256_keys";
 
 /// The hash from which a saga derives the keys of its tasks. The host that starts the saga selects it,
@@ -25,18 +23,27 @@ pub(crate) enum KeyHash {
 }
 
 impl KeyHash {
-    /// Returns the hash of the sagas of `S` that start on `system`.
-    pub(crate) fn selected<S: Saga>(system: &ActorSystem) -> Self {
+    /// Returns the hash with which sagas of `S` start.
+    ///
+    /// A host reaches this through [`Kind::of`](super::replay::Kind::of), so a program that registers
+    /// a saga with invalid constants does not compile.
+    pub(crate) fn selected<S: Saga>() -> Self {
         const {
             assert!(
                 !(S::SHA256_KEYS && S::XXH3_KEYS),
                 "a saga cannot set both `SHA256_KEYS` and `XXH3_KEYS`"
             );
+            // Stable keys must equal those of earlier sagas, whose hash only the program's author knows.
+            assert!(
+                !S::STABLE_KEYS || S::SHA256_KEYS || S::XXH3_KEYS,
+                "a saga with `STABLE_KEYS` must choose its hash: set `XXH3_KEYS` if it ran on akt 0.1 \
+                 without V2 or `SHA256_KEYS`, and otherwise `SHA256_KEYS`; see docs/upgrading.md"
+            );
         }
-        if S::SHA256_KEYS || (system.switches().uses_sha256_saga_keys && !S::XXH3_KEYS) {
-            Self::Sha256
-        } else {
+        if S::XXH3_KEYS {
             Self::Xxh3
+        } else {
+            Self::Sha256
         }
     }
 
@@ -52,7 +59,6 @@ impl KeyHash {
     pub(super) fn markers(self, started: u64) -> Vec<Entry> {
         match self {
             Self::Xxh3 => Vec::new(),
-            // Version 0.1.3 would skip a retired patch, and then repeat a step with another key.
             Self::Sha256 => vec![Entry::marker(SHA256_PATCH, Patch::Active, started)],
         }
     }
@@ -68,7 +74,7 @@ pub(super) struct Keys<'a> {
 impl Keys<'_> {
     /// Returns the seed for a new attempt at a transaction or a keyed call.
     ///
-    /// All releases pass the stored seed to XXH3, where a difference between two seeds can cancel one
+    /// The stored seed is passed to XXH3, where a difference between two seeds can cancel one
     /// between two IDs. So the seed is a hash of all that identifies the attempt, and the salt keeps
     /// it secret from a client that chooses the ID. It depends only on the journal, so an attempt that
     /// a restore has taken back gets its key again.
@@ -126,7 +132,7 @@ mod tests {
         }
     }
 
-    /// The expected keys are those that 0.1.3 derives.
+    /// The journal is one that 0.1.3 has stored, and the expected keys are those that it derived.
     #[test]
     fn attempt_in_flight_has_the_same_key_in_every_release() {
         let mut journal = Journal {
@@ -154,7 +160,7 @@ mod tests {
         );
     }
 
-    /// A journal that an earlier release started has no salt.
+    /// A journal that a release before 0.1.4 started has no salt.
     #[test]
     fn attempts_with_similar_ids_and_start_times_have_different_keys() {
         let mut seen = HashSet::new();

@@ -9,8 +9,8 @@
 //! A restore can also lose the transaction and keep the attempt. So the write that records the outcome
 //! depends in turn on the record of the transaction's key. If it is refused, the saga asks again.
 //!
-//! Other keyed calls do not depend on a record, and a store or a coordinator of an earlier release may
-//! ignore it. So a lost attempt is also reported.
+//! Other keyed calls do not depend on a record, and a custom store may ignore it. So a lost attempt is
+//! also reported.
 
 use std::pin::pin;
 use std::sync::{Arc, OnceLock};

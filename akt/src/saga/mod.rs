@@ -109,26 +109,24 @@ pub trait Saga: Schema {
     /// after the store was restored repeats no effect. Nor does one that was deleted, so never reuse
     /// an ID for other work. A change applies to the sagas that start afterwards.
     ///
-    /// No version of the [`Defaults`](crate::Defaults) sets this, because an external service would
-    /// silently skip the steps of a saga that reuses an ID.
+    /// A saga that sets this must also set one of [`SHA256_KEYS`](Self::SHA256_KEYS) and
+    /// [`XXH3_KEYS`](Self::XXH3_KEYS), or registering it does not compile. Never change that choice,
+    /// because a saga that runs again with another hash repeats its effects.
     const STABLE_KEYS: bool = false;
 
-    /// Whether a step's idempotency key is derived with SHA-256 even under
-    /// [`Defaults::V1`](crate::Defaults::V1), which uses XXH3. Untrusted clients that choose the IDs
-    /// could construct two that get the same keys with XXH3.
+    /// Declares that a step's idempotency key is derived with SHA-256. That is the default, so only a
+    /// saga with [`STABLE_KEYS`](Self::STABLE_KEYS) needs to set this.
     ///
-    /// A saga keeps the hash with which it started, whatever the settings of its later hosts. SHA-256 is
-    /// recorded as a [patch](SagaCtx::patched), so an earlier release that would derive other keys
-    /// suspends the saga instead.
-    ///
-    /// `false` leaves the choice to the defaults and to [`XXH3_KEYS`](Self::XXH3_KEYS).
+    /// A saga records its hash when it starts, SHA-256 as the [patch](SagaCtx::patched) `akt.sha256_keys`,
+    /// and keeps it whatever the constants of its later hosts. The exception is that this constant moves
+    /// a saga from XXH3 to SHA-256 when it [continues](SagaCtx::continue_as) with a new input.
     const SHA256_KEYS: bool = false;
 
-    /// Whether a step's idempotency key is derived with XXH3 even under
-    /// [`Defaults::V2`](crate::Defaults::V2), which uses SHA-256.
+    /// Whether a step's idempotency key is derived with XXH3 instead of SHA-256. Untrusted clients
+    /// that choose the IDs could then construct two that get the same keys.
     ///
-    /// Set this while a host runs akt 0.1.4 or earlier, or if [stable keys](Self::STABLE_KEYS) must equal
-    /// those of sagas that started with XXH3. A saga that also sets [`SHA256_KEYS`](Self::SHA256_KEYS)
+    /// Set this only if [stable keys](Self::STABLE_KEYS) must equal those of earlier sagas that used
+    /// XXH3, as `docs/upgrading.md` explains. A saga that also sets [`SHA256_KEYS`](Self::SHA256_KEYS)
     /// does not compile.
     const XXH3_KEYS: bool = false;
 

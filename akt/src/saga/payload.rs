@@ -17,7 +17,7 @@ use crate::wire::{
 /// A value as its sender encoded it, or the reason why it could not.
 ///
 /// A host with older types would drop the fields that it does not know. In the named encoding, this
-/// looks like the value itself, which is what version 0.1.1 sends and expects.
+/// looks like the value itself, which is also the form that stored calls have.
 #[derive(Archive, Serialize, Deserialize)]
 pub struct Payload(Result<Vec<u8>, String>);
 

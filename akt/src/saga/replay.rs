@@ -29,10 +29,10 @@ pub(super) struct Kind {
     pub(super) step_timeout: Duration,
     pub(super) compares_arguments: bool,
     pub(super) has_stable_keys: bool,
-    /// Returns the hash of a saga that starts on this system.
-    pub(super) key_hash: fn(&ActorSystem) -> KeyHash,
+    /// The hash with which a saga starts.
+    pub(super) key_hash: KeyHash,
     pub(super) always_replays: bool,
-    /// Looks for renamed fields even in the results of a saga that version 0.1.3 has started.
+    /// Looks for renamed fields even in the results of a saga that a release before 0.1.4 started.
     pub(super) checks_all_results: bool,
     pub(super) poll: fn(&[u8], &mut SagaCtx) -> Result<Option<Returned>, Obstacle>,
 }
@@ -46,13 +46,14 @@ impl Kind {
             step_timeout: S::STEP_TIMEOUT,
             compares_arguments: S::COMPARE_ARGUMENTS,
             has_stable_keys: S::STABLE_KEYS,
-            key_hash: KeyHash::selected::<S>,
+            key_hash: KeyHash::selected::<S>(),
             always_replays: S::ALWAYS_REPLAY,
             checks_all_results: false,
             poll: |input, ctx| {
                 let checked = ctx.checks_fields.then_some(Difference::InputFields);
                 let input: S = payload::decode("the input", input, checked)?;
-                // Every host passes the marker. The constant also adds it to a run that has yet to begin.
+                // Every host passes the marker. The constant also adds it to a run that has yet to begin,
+                // which version 0.1.4 stored without one.
                 if ctx.key_hash == KeyHash::Sha256 || S::SHA256_KEYS {
                     ctx.patched(SHA256_PATCH);
                 }
@@ -98,7 +99,6 @@ impl Kind {
             }
             obstacle
         })?;
-        journal.is_extended |= journal.steps.len() > recorded;
         journal.progress = ctx.progress;
         Ok(replayed)
     }

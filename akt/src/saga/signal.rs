@@ -82,7 +82,7 @@ pub struct Buffered {
     /// An operator has accepted its unknown fields.
     #[default]
     pub(super) ignores_fields: bool,
-    /// When it was sent durably, or else received. Version 0.1.2 does not record it.
+    /// When it was sent durably, or else received. Version 0.1.2 did not record it.
     pub(super) time: Option<u64>,
 }
 
@@ -173,7 +173,6 @@ impl State {
         if matches!(self, Self::NotStarted) {
             *self = Self::Active(Journal {
                 awaits_start: true,
-                is_extended: true,
                 started: now,
                 ..Journal::default()
             });
@@ -213,7 +212,6 @@ impl State {
             return Err(SignalError::Full);
         }
         journal.signals.push(signal);
-        journal.is_extended = true;
         Ok(())
     }
 }

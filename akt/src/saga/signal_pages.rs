@@ -25,8 +25,7 @@ const PAGE_BYTES: usize = 2 * DURABLE_RECORD_BYTES;
 /// A smaller page saves little more than its placeholder takes.
 const MIN_PAGE_BYTES: usize = 4096;
 
-/// Starts the value of a placeholder, and no stored value. Version 0.1.2 therefore cannot decode it,
-/// and suspends the saga instead of skipping the signals.
+/// Starts the value of a placeholder, and no stored value.
 const MARKER: &[u8] = b"\xffpage";
 
 #[message(part, name = "akt.saga.SignalPage")]

@@ -202,19 +202,16 @@ impl Step {
             policy: StepPolicy::new(),
             occurrence: 0,
             is_fallible: false,
-            action: match (
-                target.durable_kind(),
-                call.guard_arguments::<P>(system, kind),
-            ) {
-                (Some(name), call) => Action::Send(EntityId::new(name, key), Box::new(call)),
-                (None, call) if target.is_foreign_durable() || is_of_unknown_kind => {
+            action: match target.durable_kind() {
+                Some(name) => Action::Send(EntityId::new(name, key), Box::new(call)),
+                None if target.is_foreign_durable() || is_of_unknown_kind => {
                     Action::Keyed(Box::new(KeyedAction {
                         grains: Grains::of(system),
                         request: KeyedRequest::Call { kind, key, call },
                         is_of_unknown_kind,
                     }))
                 }
-                (None, call) => Action::Task(ask(system, kind, key, call)),
+                None => Action::Task(ask(system, kind, key, call)),
             },
             check: |result| {
                 let result = format::decode::<Result<T, E>>(result)?;
@@ -318,15 +315,6 @@ impl Step {
             }
             _ => Ok(()),
         }
-    }
-
-    /// Returns `true` if version 0.1.1 could not continue a saga that has begun this step.
-    pub(super) fn needs_extended_journal(&self) -> bool {
-        let is_known = matches!(
-            self.action,
-            Action::Send(..) | Action::Keyed(_) | Action::Task(_) | Action::Sleep(_)
-        );
-        self.is_fallible || !is_known
     }
 
     /// Returns the step that sends `request` to the saga of this kind and ID.

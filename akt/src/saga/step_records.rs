@@ -1,14 +1,13 @@
 //! Stores the steps of a long saga as one record each, so that a step does not rewrite the others.
 //!
-//! A record is written in the same commit as the journal that counts it. Version 0.1.1 cannot load
-//! such a journal, so a short one stays whole, as does any while that version is in the cluster.
+//! A record is written in the same commit as the journal that counts it. A short journal stays whole,
+//! so that it loads with one read.
 
 use bytes::Bytes;
 
 use super::journal::{Entry, Journal, State};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{SAGA_STEPS_INLINE, STORE_PAGE};
-use crate::grain::Grains;
 use crate::persistence::entity::Entity;
 use crate::persistence::format;
 use crate::persistence::journal::{self as store, bounded, indexed};
@@ -76,7 +75,8 @@ impl StepRecords {
     pub(super) fn detach(&mut self, system: &ActorSystem, entity: &Entity, state: &mut State) {
         let is_separate = |journal: &&mut Journal| {
             journal.separate_steps > 0
-                || (journal.steps.len() > SAGA_STEPS_INLINE && can_separate(system, journal))
+                || (journal.steps.len() > SAGA_STEPS_INLINE
+                    && store::Journal::of(system).is_indexed())
         };
         let mut needed = 0;
         if let Some(journal) = state.journal_mut().filter(is_separate) {
@@ -92,20 +92,10 @@ impl StepRecords {
                 }));
             }
             journal.separate_steps = needed;
-            journal.is_extended = true;
         }
         (needed..self.stored).for_each(|index| entity.delete(name(index)));
         self.stored = needed;
     }
-}
-
-fn can_separate(system: &ActorSystem, journal: &Journal) -> bool {
-    let is_current = |grains: Grains| {
-        let members = grains.cluster().members();
-        !members.iter().any(|member| member.is_outdated)
-    };
-    store::Journal::of(system).is_indexed()
-        && (journal.is_extended || Grains::of(system).is_some_and(is_current))
 }
 
 async fn read_page(

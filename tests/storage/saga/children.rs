@@ -160,7 +160,7 @@ async fn policy_and_final_error_decide_when_a_step_fails() {
     let began = tokio::time::Instant::now();
     assert_suspended(&saga, "`unhandled` failed with a final error: declined").await;
     assert_eq!(began.elapsed().as_secs(), 10);
-    let steps = saga.history().await.unwrap().steps();
+    let steps = saga.history().await.unwrap().steps().split_off(MARKERS);
     let failures = Vec::from_iter(steps.iter().map(|step| step.failures));
     assert_eq!(failures, [5, 1, 1]);
     assert_eq!(steps[1].result.as_deref(), Some("failed: declined"));

@@ -211,6 +211,17 @@ impl SagaSignal for Approval {
     const NAME: &'static str = "approval";
 }
 
+/// The number of steps that a journal can record.
+pub const SAGA_STEPS: usize = 1024;
+
+/// The entries that precede a saga's first step: the patch that records its hash.
+pub const MARKERS: usize = 1;
+
+/// Waits until a new node has recorded its first sweep of idempotency keys, which is a commit of its own.
+pub async fn pass_first_sweep() {
+    pass(11).await;
+}
+
 pub fn builder(store: impl Into<StoreSource>) -> NodeBuilder {
     akt_tests::support::quiet_planned_panics();
     Node::builder("saga")

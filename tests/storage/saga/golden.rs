@@ -87,9 +87,10 @@ async fn check_sample(url: &str, encryption: Encryption) {
     assert_eq!(notes(&node, 1).await, ["a", "b", "c", "d", "reminder"]);
     let repeated = node
         .grain::<Account>(1)
-        .note("x".into())
+        .note("d".into())
         .idempotency_key("d");
     assert_eq!(repeated.await.unwrap(), "d");
+    assert_eq!(notes(&node, 1).await, ["a", "b", "c", "d", "reminder"]);
 }
 
 async fn sqlite(path: &std::path::Path) -> (String, Encryption) {

@@ -111,7 +111,7 @@ async fn ended_saga_keeps_its_steps_for_its_retention() {
     let saga = node.saga::<Kept>("a");
     saga.start(Kept).await.unwrap();
     pass(300).await;
-    let steps = saga.history().await.unwrap().steps();
+    let steps = saga.history().await.unwrap().steps().split_off(MARKERS);
     let results: Vec<_> = steps.iter().map(|step| step.result.as_deref()).collect();
     assert_eq!(results, [Some("Ok(5)"), Some(r#"Err("short")"#), None]);
     pass(400).await;

@@ -24,17 +24,18 @@ async fn steps_survive_restarts_and_changes_and_are_deleted_at_the_end() {
     let world = World::default();
     let (node, _) = world.run(CODE).await;
     pass(100).await;
+    let entries = MARKERS as u64 + STEPS;
     // One more is the reminder.
-    assert_eq!(records(&node).await, STEPS + 1);
+    assert_eq!(records(&node).await, entries + 1);
     node.shutdown().await;
 
     let node = world.node(200, CHANGED).await;
     let saga = node.saga::<Script>("a");
     let history = saga.history().await.unwrap();
-    assert_eq!(history.steps().len() as u64, STEPS + 1);
+    assert_eq!(history.steps().len() as u64, entries + 1);
     assert!(history.replay::<Script>(node.system()).is_err());
     saga.resume().await.unwrap();
-    assert_suspended(&saga, "step 1 was").await;
+    assert_suspended(&saga, "step 2 was").await;
     saga.accept().await.unwrap();
     node.shutdown().await;
 

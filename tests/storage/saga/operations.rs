@@ -62,6 +62,7 @@ async fn failing_compensation_suspends_and_is_resumed_after_a_restart() {
         r#"compensation /grain/Account/1.deposit failed 3 times: "frozen""#,
     )
     .await;
+    pass_first_sweep().await;
     let commits = world.store.commits();
     pass(600).await;
     assert_eq!(world.store.commits(), commits);

@@ -136,6 +136,7 @@ async fn waiting_sagas_use_neither_the_store_nor_memory() {
     let node =
         scripted(store.clone(), 0, code).encryption(Encryption::new(master(1), keys.clone()));
     let node = node.start().await.unwrap();
+    pass_first_sweep().await;
     let sagas: Vec<_> = (0..1000).map(|id| node.saga(id.to_string())).collect();
     join_all(sagas.iter().map(|saga| saga.start(Script).into_future())).await;
     let activity = || (keys.1.load(Ordering::Relaxed), store.commits());
@@ -156,11 +157,11 @@ async fn changed_code_suspends_until_it_is_restored() {
                     Ok(0)
                 })
             },
-            "step 1 was `a`, but is now `other`",
+            "step 2 was `a`, but is now `other`",
         ),
         (
             |_| Box::pin(async { Ok(0) }),
-            "step 1 was `a`, but is now the end",
+            "step 2 was `a`, but is now the end",
         ),
         (
             |ctx| {
@@ -174,7 +175,7 @@ async fn changed_code_suspends_until_it_is_restored() {
         ),
         (
             |ctx| Box::pin(async move { Ok(ctx.step("a", |_| async { Ok(7) }).await) }),
-            "the result of step 1 cannot be decoded",
+            "the result of step 2 cannot be decoded",
         ),
     ];
     for (code, reason) in changes {

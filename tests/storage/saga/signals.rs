@@ -1,10 +1,13 @@
 //! Signals, and sagas that continue with a new input.
 
-use akt::base::limits::{SAGA_EARLY_SIGNAL_TTL, SAGA_SIGNALS, SAGA_STEPS};
 use akt::saga::SignalError;
 use akt_tests::support::Warnings;
 
 use crate::saga::fixtures::*;
+
+/// How long a signal waits for its saga to start.
+const SAGA_EARLY_SIGNAL_TTL: std::time::Duration = std::time::Duration::from_hours(7 * 24);
+const SAGA_SIGNALS: usize = Script::SIGNAL_CAPACITY;
 
 /// Returns the first approval if it comes within an hour, and otherwise 100 more than a later one.
 const APPROVED: Code = |ctx| {
@@ -26,6 +29,7 @@ async fn waiting_costs_no_memory_or_commits_and_survives_a_restart() {
     let waiting = SagaStatus::Running("signal `approval`".into());
     assert_eq!(saga.status().await, Ok(waiting));
     assert_eq!(saga.history().await.unwrap().progress(), Some("waiting"));
+    pass_first_sweep().await;
     let commits = world.store.commits();
     pass(3000).await;
     assert_eq!(world.store.commits(), commits);

@@ -67,7 +67,8 @@ async fn listing_scans_after_a_write_without_the_index() {
     let new = host::<Indexed>(&store).await;
     new.saga("open").start(Indexed).await.unwrap();
     pass(60).await;
-    let old = host::<Scanned>(&store).await;
+    let old = builder(store).exclusive_store(false).saga::<Scanned>();
+    let old = old.start().await.unwrap();
     old.saga::<Scanned>("open").cancel().await.unwrap();
     assert_eq!(ids(&new, SagaFilter::Compensated).await, ["open"]);
 }

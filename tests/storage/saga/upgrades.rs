@@ -29,7 +29,7 @@ async fn other_arguments_suspend_until_the_code_matches() {
     let (node, saga) = charged(&World::default(), old).await;
     deploy(&node, |ctx| Box::pin(charge(ctx, &[3, 100])));
     saga.signal(Approval(1)).await.unwrap();
-    let difference = "step 1 was /grain/Account/1.withdraw(amount: 100), but is now \
+    let difference = "step 2 was /grain/Account/1.withdraw(amount: 100), but is now \
                       /grain/Account/1.withdraw(amount: 3)";
     assert_suspended(&saga, difference).await;
     pass(600).await;
@@ -46,7 +46,7 @@ async fn operator_accepts_one_difference_at_a_time() {
     let (node, saga) = charged(&World::default(), |ctx| Box::pin(charge(ctx, &[1, 2]))).await;
     deploy(&node, |ctx| Box::pin(charge(ctx, &[10, 20])));
     saga.signal(Approval(1)).await.unwrap();
-    for place in ["step 1 was", "step 2 was"] {
+    for place in ["step 2 was", "step 3 was"] {
         saga.resume().await.unwrap();
         assert_suspended(&saga, place).await;
         saga.accept().await.unwrap();
@@ -166,7 +166,7 @@ async fn input_of_newer_code_waits_for_that_code() {
     }
     let caller = builder(world.store.clone()).grain::<Starter>();
     let caller = caller.system(|system| system.wall_clock_from(std::time::UNIX_EPOCH));
-    let caller = caller.start().await.unwrap();
+    let caller = caller.exclusive_store(false).start().await.unwrap();
     caller.grain::<Starter>(1).start().await.unwrap();
     caller.shutdown().await;
 
@@ -274,7 +274,7 @@ async fn patched_saga_waits_out_a_rollback() {
     assert_eq!(saga.result().await, Ok(1));
 }
 
-/// Has an entry, a signal or a wait of each kind that version 0.1.1 lacks.
+/// Has an entry, a signal or a wait of each kind that the first stored journals lack.
 const EXTENDED: Code = |ctx| {
     Box::pin(async move {
         let account = ctx.grain::<Account>(1);
@@ -317,12 +317,11 @@ async fn exported_history_is_replayed_against_other_code() {
         std::fs::write(golden, &exported).unwrap();
     }
     assert!(SagaHistory::from_bytes(&exported[..exported.len() - 1]).is_err());
-    for bytes in [
-        exported,
-        std::fs::read("compat/saga-history-1.bin").unwrap(),
-    ] {
+    // The stored saga has XXH3 keys, and so no marker.
+    let stored = std::fs::read("compat/saga-history-1.bin").unwrap();
+    for (bytes, markers) in [(exported, MARKERS), (stored, 0)] {
         let history = SagaHistory::from_bytes(&bytes).unwrap();
-        let steps = history.steps();
+        let steps = history.steps().split_off(markers);
         assert_eq!(steps.len(), 9);
         assert_eq!(steps[4].arguments.as_deref(), Some("amount: 2"));
         assert_eq!(steps[4].result.as_deref(), Some("Ok(3)"));
@@ -336,7 +335,8 @@ async fn exported_history_is_replayed_against_other_code() {
         assert!(history.replay::<Transfer>(&system).is_err());
         system.insert_extension(std::sync::Arc::new(ADDED));
         let error = history.replay::<Script>(&system).unwrap_err().to_string();
-        assert!(error.contains("step 2 was patch `a`"), "{error}");
+        let expected = format!("step {} was patch `a`", markers + 2);
+        assert!(error.contains(&expected), "{error}");
     }
 }
 
@@ -367,6 +367,7 @@ struct Stable;
 impl Saga for Stable {
     const NAME: &'static str = "Stable";
     const STABLE_KEYS: bool = true;
+    const SHA256_KEYS: bool = true;
     type Output = Vec<String>;
     type Error = String;
 
@@ -400,6 +401,7 @@ struct Bookings(u8);
 impl Saga for Bookings {
     const NAME: &'static str = "Bookings";
     const STABLE_KEYS: bool = true;
+    const SHA256_KEYS: bool = true;
     type Output = ();
     type Error = ();
 

@@ -43,7 +43,6 @@ impl Engine<'_> {
         }
         // This changes the token, so the outcome of an earlier attempt is ignored from now on.
         journal.attempts += 1;
-        journal.is_extended |= step.needs_extended_journal();
         let earlier = journal.pending.take();
         debug_assert!(
             !earlier
@@ -184,7 +183,7 @@ impl Engine<'_> {
             entity: self.entity.clone(),
             name: attempt.record_name(),
         });
-        // A repeat writes it too, because an earlier release may have begun the attempt.
+        // A repeat writes it too, because a release before 0.1.4 may have begun the attempt without one.
         self.effects.attempt_record.clone_from(&record);
         let caller = Caller {
             system: self.system.clone(),
@@ -244,7 +243,6 @@ impl Engine<'_> {
             checks_fields: true,
             has_stable_keys: journal.has_stable_keys,
             key_salt: journal.key_salt,
-            is_extended: true,
             ..Journal::default()
         };
         // Committing first keeps a run without steps from blocking the thread.
@@ -266,7 +264,7 @@ fn check_capacity(journal: &Journal) -> Result<(), String> {
         let failure = entry.failure.as_ref();
         entry.label.len() + entry.result.len() + failure.map_or(0, |failure| failure.reason.len())
     };
-    // A function that fits under one version of the defaults must fit under the other.
+    // The marker of the hash is no step of the function, so it does not count.
     let hash_markers = usize::from(KeyHash::of(journal) == KeyHash::Sha256);
     if journal.steps.len() >= SAGA_STEPS + hash_markers
         || journal.steps.iter().map(size).sum::<usize>() >= SAGA_JOURNAL_BYTES

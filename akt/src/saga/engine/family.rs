@@ -3,7 +3,6 @@
 use bytes::Bytes;
 
 use super::Engine;
-use crate::grain::Grains;
 use crate::persistence::format;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
@@ -46,16 +45,6 @@ impl Engine<'_> {
         let is_canceled = journal.is_canceled && journal.ending.is_none();
         let must_stop = journal.cause.is_some() || is_canceled || journal.is_stopped();
         if journal.children.is_empty() || journal.has_stopped_children == must_stop {
-            return;
-        }
-        let knows_request = |grains: Grains| {
-            grains
-                .cluster()
-                .members()
-                .iter()
-                .all(|member| member.is_at_least_0_1_3)
-        };
-        if must_stop && !Grains::of(self.system).is_some_and(knows_request) {
             return;
         }
         journal.has_stopped_children = must_stop;
@@ -124,7 +113,6 @@ impl Engine<'_> {
     fn start_child(&self, state: &mut State, parent: &ParentId, input: Bytes) -> Outcome {
         let in_use = || AttemptError::Failed("a saga with this ID exists already".to_owned());
         let journal = self.start(state, input).ok_or_else(in_use)?;
-        journal.is_extended = true;
         journal.parent = Some(Parent {
             id: parent.clone(),
             waiting: None,

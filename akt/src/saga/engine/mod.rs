@@ -116,14 +116,12 @@ impl Engine<'_> {
             State::NotStarted => Journal::default(),
             _ => std::mem::take(state.journal_mut().filter(|journal| journal.awaits_start)?),
         };
-        let steps = (self.kind.key_hash)(self.system).markers(self.now);
         *state = State::Active(Journal {
             input,
             started: self.now,
             checks_fields: true,
             has_stable_keys: self.kind.has_stable_keys,
-            is_extended: self.kind.has_stable_keys || !signals.is_empty() || !steps.is_empty(),
-            steps,
+            steps: self.kind.key_hash.markers(self.now),
             signals,
             is_canceled,
             key_salt: Rng::fresh().next_u64(),
@@ -292,7 +290,6 @@ impl Engine<'_> {
         }) = &replayed
             && let Some(cause) = self.interruption(journal, step.deadline)
         {
-            journal.is_extended |= !step.markers.is_empty();
             journal.steps.extend_from_slice(&step.markers);
             journal.cause = Some(cause);
             return Ok(());
