@@ -61,7 +61,7 @@ impl Wallet {
 
     #[handler]
     pub async fn ask_cache(&self, cache: CacheRef) -> bool {
-        cache.get().await.is_ok()
+        cache.get().timeout(secs(60)).await.is_ok()
     }
 
     #[handler]
@@ -426,8 +426,11 @@ async fn stored_replies_go_only_to_their_caller() {
 async fn cycle_through_an_actor_times_out() {
     let (_, node, [a, b]) = bank().await;
     let cache = node.grain::<Cache>(0);
-    let paying = tokio::spawn(cache.pay_later(a.clone(), b).into_future());
-    assert_eq!(a.ask_cache(cache).await, Ok(true));
+    // The transaction must time out before the asks that wait for it do.
+    let paying = cache.pay_later(a.clone(), b).timeout(secs(60));
+    let paying = tokio::spawn(paying.into_future());
+    let asked = a.ask_cache(cache).timeout(secs(60));
+    assert_eq!(asked.await, Ok(true));
     assert_eq!(paying.await.unwrap(), Ok(false));
     assert_eq!(balances(&node).await, (10, 0));
 }
@@ -435,7 +438,8 @@ async fn cycle_through_an_actor_times_out() {
 #[tokio::test(start_paused = true)]
 async fn stale_grain_aborts_even_a_read_or_an_error() {
     let (store, node, [a, b]) = bank().await;
-    let other = hosting(store.clone()).start().await.unwrap();
+    let other = hosting(store.clone()).exclusive_store(false);
+    let other = other.start().await.unwrap();
     let [_, elsewhere] = wallets(&other);
     let is_transient =
         |error: TransactionError<_>| error.is_transient() && !error.may_have_committed();

@@ -1,6 +1,7 @@
 //! What a grain's node does between the handler and the outcome: coordinate, or vote.
 
 use std::collections::HashMap;
+use std::future::ready;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{Arc, Weak};
@@ -13,8 +14,8 @@ use tokio::sync::oneshot;
 use super::decision::{Voters, decide, metric_label, refused};
 use super::liveness::{Liveness, is_member};
 use super::proto::{
-    BallotId, Change, Decision, Dependency, GrainCall, Identity, Outcome, RemoteVote, Response,
-    Role, Vote,
+    BallotId, Change, Decision, Dependency, GrainCall, Identity, Outcome, PingRequest, RemoteVote,
+    Response, Role, Vote,
 };
 use super::renamed::FormerHolders;
 use crate::actor::meter::Measure;
@@ -94,6 +95,7 @@ impl Transactions {
             remote.handle(move |_, vote: RemoteVote| {
                 receiving.receive(vote.ballot, vote.into_vote(), None)
             });
+            remote.handle(|_, PingRequest| ready(()));
         }
         transactions
     }
@@ -112,23 +114,10 @@ impl Transactions {
                 self.coordinate(&service, part, identity, others, dependency)
                     .await
             }
-            // Version 0.1.2 would commit the write without its index updates, and so without the check.
-            Ok(Role::Vote {
-                checks_reads: false,
-                ..
-            }) if part.has_claims() => {
-                let detail = "the coordinator's node must be upgraded to claim a unique value";
-                let error = StoreError::new(StoreErrorKind::Unavailable, detail);
-                Ok(Resolution::Aborted(AskFault::Store(error)))
-            }
             Ok(Role::Vote {
                 coordinator,
                 ballot,
-                checks_reads,
-            }) => {
-                self.vote(&service, part, coordinator, ballot, checks_reads)
-                    .await
-            }
+            }) => self.vote(&service, part, coordinator, ballot).await,
             Err(reason) => Ok(Resolution::Aborted(AskFault::Decode(reason.into()))),
         };
         resolution.unwrap_or_else(Resolution::Failed)
@@ -185,7 +174,7 @@ impl Transactions {
             position,
             fault: encode_fault(&fault),
         };
-        voters.entities.push(Some(part.entity().clone()));
+        voters.entities.push(part.entity().clone());
         if part.is_error() {
             let reply = part.reply.clone();
             return Ok(Outcome::HandlerError { position: 0, reply });
@@ -231,7 +220,7 @@ impl Transactions {
                     return Ok(Outcome::HandlerError { position, reply });
                 }
             };
-            voters.entities.push(Some(write.entity.clone()));
+            voters.entities.push(write.entity.clone());
             list.push(write);
             voters.replies.push(reply);
         }
@@ -268,7 +257,6 @@ impl Transactions {
         let role = Role::Vote {
             coordinator,
             ballot,
-            checks_reads: true,
         };
         let envelope = Envelope::Transaction(TransactionCall {
             method: MethodId(call.method),
@@ -315,7 +303,6 @@ impl Transactions {
         part: &mut Part,
         coordinator: SocketAddr,
         ballot: BallotId,
-        checks_reads: bool,
     ) -> Result<Resolution, StoreError> {
         let cluster = &service.coordinator().cluster;
         let is_local = coordinator == cluster.local_node().addr;
@@ -329,8 +316,8 @@ impl Transactions {
         }
         let change = if part.is_error() {
             part.write_abort(None).await?;
-            Change::Declined(Some(part.entity().clone()))
-        } else if let Some(read) = part.as_read().filter(|_| checks_reads) {
+            Change::Declined(part.entity().clone())
+        } else if let Some(read) = part.as_read() {
             Change::Read(read)
         } else if is_local {
             Change::Write(part.prepare(None).await?)

@@ -23,7 +23,7 @@ pub(super) struct Voters {
     pub(super) dependency: Option<RecordId>,
     /// These two include the coordinator.
     pub(super) replies: Vec<Bytes>,
-    pub(super) entities: Vec<Option<EntityId>>,
+    pub(super) entities: Vec<EntityId>,
 }
 
 impl Voters {
@@ -101,8 +101,8 @@ async fn encode(
         }
         #[cfg(feature = "encryption")]
         {
-            let sealed =
-                super::sealed::seal(&service.coordinator().cluster, response, &voters.entities);
+            let system = service.coordinator().cluster.system();
+            let sealed = super::sealed::seal(system, response, &voters.entities);
             if let Some(stored) = sealed.await.map_err(AskFault::Store)? {
                 return Ok(Encoded { sent, stored });
             }

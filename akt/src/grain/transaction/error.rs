@@ -6,7 +6,6 @@ use std::fmt;
 use std::sync::Arc;
 
 use crate::actor::{AskFault, StoreErrorKind};
-use crate::persistence::format::MALFORMED_ENVELOPE;
 
 /// Why a transaction has no result. This attempt committed nothing, unless the error is
 /// [`OutcomeUnknown`](Self::OutcomeUnknown). After that one, only replies or a handler's error settle
@@ -49,7 +48,7 @@ pub enum TransactionError<E> {
     OutcomeUnknown(AskFault),
     /// The idempotency key was first used for other calls or arguments, or by another user or client.
     KeyReused,
-    /// These calls cannot form a transaction, or a node or the store does not support transactions.
+    /// These calls cannot form a transaction, or the store does not support transactions.
     Unsupported(Arc<str>),
 }
 
@@ -84,11 +83,6 @@ impl<E> TransactionError<E> {
         match fault {
             fault if fault.is_unknown_handler() => Self::Aborted { index, fault },
             AskFault::Refused(reason) => Self::Unsupported(reason),
-            // A released node without transactions refuses the envelope with this text. It sends no
-            // other sign, so only the text tells that from a call with undecodable arguments.
-            AskFault::Decode(reason) if &*reason == MALFORMED_ENVELOPE => Self::Unsupported(
-                "a grain's node runs a version of akt without transactions".into(),
-            ),
             AskFault::Store(error) if error.kind() == StoreErrorKind::Config => {
                 Self::Unsupported(Arc::clone(error.detail()))
             }

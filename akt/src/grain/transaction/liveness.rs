@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use super::proto::RemoteVote;
+use super::proto::PingRequest;
 use crate::base::limits::{TRANSACTION_PING_AFTER, TRANSACTION_PING_WAIT};
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
@@ -82,7 +82,7 @@ impl Liveness {
             && is_member(&cluster, node)
             && !cluster.system().is_shutting_down()
         {
-            match remote.request(node, &RemoteVote::ping()).await {
+            match remote.request(node, &PingRequest).await {
                 Err(fault) if fault.is_transient() => time::sleep(TRANSACTION_PING_AFTER).await,
                 _ => break,
             }

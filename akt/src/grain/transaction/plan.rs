@@ -20,12 +20,12 @@ use crate::persistence::format::{Envelope, TransactionCall};
 use crate::persistence::renamed_keys;
 #[cfg(feature = "saga")]
 use crate::persistence::store::{EntityId, RecordId};
-use crate::remote::{QUALIFIED, cbor, decode_fault, indirect_arguments};
+use crate::remote::{QUALIFIED, cbor, decode_fault};
 use crate::system::ActorSystem;
 use crate::wire::{Encoding, MethodId};
 
 const SEALED: &str =
-    "the stored replies are encrypted, and the first grain's node is too old to decrypt them";
+    "the stored replies are encrypted, and the first grain's node has not decrypted them";
 
 /// A reference to a grain of any kind.
 pub(super) trait Target: Send + Sync {
@@ -82,7 +82,6 @@ enum Refusal {
 
 /// The calls of a transaction, as they are added.
 pub struct CallList {
-    system: ActorSystem,
     /// A client has no store, so all grains look foreign to it.
     is_client: bool,
     count: usize,
@@ -169,8 +168,7 @@ impl CallList {
         let mut loopback = Loopback::new(Encoding::Named).allow_private(!is_foreign);
         let encoded = message.encode(&mut loopback);
         encoded.map_err(|unsent| Refusal::NotSent(index, unsent.fault))?;
-        let mut call = loopback.into_call();
-        indirect_arguments::declare(&self.system, P::name(), P::methods, &mut call.body);
+        let call = loopback.into_call();
         Ok(ListedCall {
             index,
             target: Box::new(target.clone()),
@@ -253,11 +251,6 @@ impl Begin {
         key: Bytes,
         key_record: &std::sync::OnceLock<RecordId>,
     ) -> Result<Result<Bytes, AskFault>, AskFault> {
-        if let Role::Coordinate { others, .. } = &self.role {
-            for call in others {
-                indirect_arguments::check_hosts(grains.cluster().system(), call.kind, &call.body)?;
-            }
-        }
         let GrainCall { kind, .. } = self.first;
         let envelope = self.envelope(Some(key));
         let mut stored = grains.ask_encoded(kind, &self.first.key, envelope).await?;
@@ -282,7 +275,6 @@ impl<T, E> EncodedTransaction<T, E> {
         calls: impl Calls<Output = T, Error = E>,
     ) -> Result<Self, TransactionError<E>> {
         let mut list = CallList {
-            system: system.clone(),
             is_client: system
                 .extension::<crate::grain::client::Gateway>()
                 .is_some(),
@@ -329,16 +321,6 @@ impl<T, E> EncodedTransaction<T, E> {
             kind: first.kind,
             role,
         })
-    }
-
-    /// Fails if a host could skip an argument. The coordinator sends all calls but its own, and may run
-    /// a version of akt that does not check them.
-    pub(super) fn check_hosts(&self) -> Result<(), TransactionError<E>> {
-        for ListedCall { index, call, .. } in self.list.calls.iter().skip(1) {
-            let checked = indirect_arguments::check_hosts(&self.system, call.kind, &call.body);
-            checked.map_err(|fault| TransactionError::aborted(Some(*index), fault.into()))?;
-        }
-        Ok(())
     }
 
     pub(super) fn coordinator(&self) -> Option<&dyn Target> {

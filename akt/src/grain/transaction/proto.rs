@@ -22,16 +22,12 @@ pub(super) enum Role {
         identity: Identity,
         /// In lock order.
         others: Vec<GrainCall>,
-        /// Releases before 0.1.4 ignore this.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         dependency: Option<Dependency>,
     },
     Vote {
         coordinator: SocketAddr,
         ballot: BallotId,
-        /// Version 0.1.2 needs a write from every grain.
-        #[serde(default)]
-        checks_reads: bool,
     },
 }
 
@@ -91,7 +87,8 @@ impl GrainCall {
 pub(super) struct Identity {
     /// The grains and their handlers.
     pub(super) calls: u64,
-    /// The handlers' types and all arguments, which is what version 0.1.2 writes and compares.
+    /// The handlers' types and all arguments. They are compared only with a response that version 0.1.2
+    /// stored, which has no digests.
     pub(super) types: u64,
     pub(super) arguments: u64,
     /// The arguments of each call, in lock order.
@@ -217,8 +214,8 @@ pub(super) enum Change {
     Write(Write),
     /// The grain has changed nothing. The write is empty, and its row must only be checked.
     Read(Write),
-    /// The handler returned an error. Version 0.1.2 does not name the grain.
-    Declined(Option<EntityId>),
+    /// The grain's handler returned an error.
+    Declined(EntityId),
 }
 
 /// The response to a vote.
@@ -238,59 +235,46 @@ pub(super) struct RemoteVote {
     pub(super) ballot: BallotId,
     store: u64,
     reply: Bytes,
-    write: Option<WireWrite>,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    is_read: bool,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    declined_by: Option<Owner>,
+    change: WireChange,
+}
+
+#[derive(Serialize, Deserialize)]
+enum WireChange {
+    Write(WireWrite),
+    Read(WireWrite),
+    Declined(Owner),
 }
 
 impl Request for RemoteVote {
     const NAME: &'static str = "akt.transaction.vote";
     type Response = Decision;
 
-    /// Keeps large states out of the control lane, whose key is 0. A ping must not wait for them.
+    /// Keeps large states out of the control lane, whose key is 0.
     fn key(&self) -> u64 {
-        if self.reply.is_empty() {
-            0
-        } else {
-            self.ballot.0 | 1
-        }
+        self.ballot.0 | 1
     }
 }
 
 impl RemoteVote {
     pub(super) fn new(ballot: BallotId, vote: Vote) -> Self {
-        let mut remote = Self {
+        let change = match vote.change {
+            Change::Write(write) => WireChange::Write(write.into()),
+            Change::Read(read) => WireChange::Read(read.into()),
+            Change::Declined(entity) => WireChange::Declined(entity.into()),
+        };
+        Self {
             ballot,
             store: vote.store,
             reply: vote.reply,
-            write: None,
-            is_read: matches!(vote.change, Change::Read(_)),
-            declined_by: None,
-        };
-        match vote.change {
-            Change::Write(write) | Change::Read(write) => remote.write = Some(write.into()),
-            Change::Declined(entity) => remote.declined_by = entity.map(Owner::from),
+            change,
         }
-        remote
-    }
-
-    /// Returns a vote that nobody waits for, to which every release responds at once.
-    pub(super) fn ping() -> Self {
-        let vote = Vote {
-            store: 0,
-            reply: Bytes::new(),
-            change: Change::Declined(None),
-        };
-        Self::new(BallotId(0), vote)
     }
 
     pub(super) fn into_vote(self) -> Vote {
-        let change = match self.write.map(Write::from) {
-            Some(write) if self.is_read => Change::Read(write),
-            Some(write) => Change::Write(write),
-            None => Change::Declined(self.declined_by.map(EntityId::from)),
+        let change = match self.change {
+            WireChange::Write(write) => Change::Write(write.into()),
+            WireChange::Read(read) => Change::Read(read.into()),
+            WireChange::Declined(owner) => Change::Declined(owner.into()),
         };
         Vote {
             store: self.store,
@@ -298,6 +282,15 @@ impl RemoteVote {
             change,
         }
     }
+}
+
+/// Asks whether a node responds. It is sent on the control lane, so it does not wait behind votes.
+#[derive(Serialize, Deserialize)]
+pub(super) struct PingRequest;
+
+impl Request for PingRequest {
+    const NAME: &'static str = "akt.transaction.ping";
+    type Response = ();
 }
 
 #[derive(Serialize, Deserialize)]
@@ -320,7 +313,6 @@ struct WireWrite {
     key_id: Option<u32>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     require: Vec<Bytes>,
-    /// Version 0.1.2 drops these, which makes the indexes stale.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     indexes: Vec<WireIndexUpdate>,
 }

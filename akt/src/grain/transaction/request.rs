@@ -123,7 +123,6 @@ impl<T, E> Transaction<T, E> {
             checked.map_err(|error| TransactionError::Unsupported(error.detail().clone()))?;
             encoded.identify();
         }
-        encoded.check_hosts()?;
         let (Some(begin), Some(coordinator)) = (encoded.begin(), encoded.coordinator()) else {
             return encoded.read_empty();
         };

@@ -1,8 +1,7 @@
 //! Makes erasing a grain erase its replies too, which the first grain of a transaction has stored.
 //!
 //! In an encrypted store, each reply under an idempotency key is encrypted again, with the data key
-//! of the grain that gave it. Version 0.1.2 cannot read that, so it is done only while no such node
-//! is a member.
+//! of the grain that gave it. Versions 0.1.2 to 0.1.5 may have stored a reply without that.
 
 use std::sync::Arc;
 
@@ -10,7 +9,6 @@ use bytes::Bytes;
 
 use super::proto::{Outcome, Owner, Response};
 use crate::actor::{AskFault, ReplySink, StoreError};
-use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::persistence::encryption::Encryption;
 use crate::persistence::store::EntityId;
@@ -31,21 +29,11 @@ impl Outcome {
 /// Returns the form in which `response` is stored, if that differs. `owners` has the grains that
 /// have voted, in lock order.
 pub(super) async fn seal(
-    cluster: &Cluster,
+    system: &ActorSystem,
     response: &Response,
-    owners: &[Option<EntityId>],
+    owners: &[EntityId],
 ) -> Result<Option<Bytes>, StoreError> {
-    let is_readable = || {
-        cluster
-            .members()
-            .iter()
-            .all(|member| member.is_at_least_0_1_3)
-    };
-    let Some(encryption) = cluster
-        .system()
-        .extension::<Encryption>()
-        .filter(|_| is_readable())
-    else {
+    let Some(encryption) = system.extension::<Encryption>() else {
         return Ok(None);
     };
     let Response {
@@ -61,7 +49,7 @@ pub(super) async fn seal(
         .skip(owners.len().saturating_sub(replies.len()));
     let owners = owners
         .zip(&*replies)
-        .map(|(owner, reply)| owner.clone().filter(|_| *reply != unit));
+        .map(|(owner, reply)| (*reply != unit).then(|| owner.clone()));
     let owners: Vec<_> = owners.collect();
     if owners.iter().all(Option::is_none) {
         return Ok(None);
