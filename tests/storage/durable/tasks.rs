@@ -750,7 +750,7 @@ fn position(bytes: &[u8], text: &str) -> usize {
     parts.position(|part| part == text.as_bytes()).unwrap()
 }
 
-/// Version 0.1.3 also rewrites newer records in format 1, and version 0.1.4 in format 2.
+/// Version 0.1.3 stored format 1, and version 0.1.4 format 2.
 #[tokio::test(start_paused = true)]
 async fn tasks_of_all_formats_finish() {
     for format in 1..=3 {

@@ -112,8 +112,8 @@ pub trait Task: Wire {
 
     /// How many of these tasks one node runs at once. The others wait. Defaults to 64.
     ///
-    /// Under [`Defaults::V2`](crate::Defaults::V2), the tasks with one [`limit_key`](Self::limit_key) leave
-    /// an eighth of the capacity to other keys, unless [`KEY_LIMIT`](Self::KEY_LIMIT) says how many may run.
+    /// The tasks with one [`limit_key`](Self::limit_key) leave an eighth of the capacity to other keys,
+    /// unless [`KEY_LIMIT`](Self::KEY_LIMIT) says how many may run.
     const LIMIT: usize = TASK_LIMIT;
 
     /// Limits all tasks of this type in the cluster. By default, only [`LIMIT`](Self::LIMIT) does.
@@ -426,8 +426,8 @@ fn not_registered(name: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Config, detail)
 }
 
-fn share_of<T: Task>(system: &ActorSystem) -> Share {
-    if system.switches().reserves_task_capacity && T::KEY_LIMIT.running.is_none() {
+fn share_of<T: Task>() -> Share {
+    if T::KEY_LIMIT.running.is_none() {
         Share::Most
     } else {
         Share::All
@@ -460,7 +460,7 @@ impl GrainsBuilder {
             aliases: T::ALIASES,
             grace_period: T::GRACE_PERIOD,
             node_limit: T::LIMIT,
-            share: share_of::<T>(self.system()),
+            share: share_of::<T>(),
             limits: Limits {
                 total: T::CLUSTER_LIMIT,
                 per_key: T::KEY_LIMIT,

@@ -1,4 +1,6 @@
-//! The requests that nodes exchange about tasks. They are CBOR, so their names must not change.
+//! The requests that nodes exchange about tasks.
+//!
+//! The [start log](super::start_log) stores a [`Job`] as CBOR, so its field names must not change.
 
 use std::net::SocketAddr;
 
@@ -81,11 +83,10 @@ pub(super) struct Entry {
     pub(super) since: u64,
     /// Its grain was slow and has recovered. The claim gets more time, or a grain that is always slow would
     /// never run a task.
-    #[serde(default)]
     pub(super) is_patient: bool,
 }
 
-/// The requests of a grain's node, which version 0.1.3 knows too.
+/// The requests of a grain's node.
 #[derive(Serialize, Deserialize)]
 pub(super) enum TaskRequest {
     /// Asks the node to queue an attempt.
@@ -172,7 +173,7 @@ impl Request for SchedulerRequest {
 
 /// Why another node has not replied.
 pub(super) enum NoReply {
-    /// It counts as running nothing: it is no member, does not know the request, or has withdrawn.
+    /// It counts as running nothing: it is no member, has no task types, or has withdrawn.
     Absent,
     /// It keeps its attempts until it replies, withdraws or is removed.
     Silent,

@@ -30,7 +30,7 @@ const PAGE_STARTS: usize = 32;
 struct Page {
     starts: Vec<Start>,
     starting: Vec<LimitKey>,
-    /// The job of each of those. Version 0.1.4 ignores it, and drops it when it rewrites the page.
+    /// The job of each of those. A page that version 0.1.4 wrote has none.
     jobs: Vec<Job>,
 }
 

@@ -176,7 +176,7 @@ async fn hanging_task_is_logged_and_is_a_warning_if_others_wait() {
         world.trouble.send_replace(Some(trouble));
         node.grain::<Tenant>(BAD).export(tasks).await.unwrap();
         pass(290).await;
-        assert_lines(&log.take(), 0, &["Export"]);
+        assert_lines(&log.take(), 0, &["Export", "seconds="]);
         pass(20).await;
         let texts = [level, "Tenant/0", "Export", "seconds=30", "Task::TIMEOUT"];
         assert_lines(&log.take(), 1, &texts);

@@ -131,7 +131,8 @@ fn locked_row_hung_webhook_and_bulk_job_delay_only_themselves() {
     command(&mut harness, 0, "events");
     await_bystanders(&mut harness, "Projection of other");
     // They must not have waited for the timeout of the webhook.
-    assert!(began.elapsed() < akt::base::limits::PROJECTION_TIMEOUT);
+    let projection_timeout = std::time::Duration::from_secs(30);
+    assert!(began.elapsed() < projection_timeout);
 
     command(&mut harness, 0, "flood");
     let mut lines = harness.history.lines.iter();

@@ -1,6 +1,5 @@
 //! The tasks of one key leave capacity to other keys, whichever limit would otherwise be reached.
 
-use akt::Defaults;
 use akt::grain::{Finished, Task, TaskContext, TaskLimit};
 use akt::testkit::sim::Simulation;
 
@@ -76,11 +75,11 @@ impl Customer {
     pub fn done(&self) {}
 }
 
-fn cluster(defaults: Defaults, log: &Log) -> Simulation {
+fn cluster(log: &Log) -> Simulation {
     let log = log.clone();
     let mut sim = Simulation::new(1, NODES, move |_, node| {
         let node = node.system(|system| system.extension(log.clone()));
-        let node = node.defaults(defaults).grain::<Customer>();
+        let node = node.grain::<Customer>();
         let node = node.task::<Unlimited>().task::<ClusterRunning>();
         node.task::<ClusterRate>().task::<KeyRunning>()
     });
@@ -90,26 +89,23 @@ fn cluster(defaults: Defaults, log: &Log) -> Simulation {
 
 #[test]
 fn backlog_of_one_key_takes_its_share_and_still_completes() {
-    for (limits, defaults, share) in [
-        (Limits::None, Defaults::V1, 16),
-        (Limits::None, Defaults::V2, 14),
-        (Limits::ClusterRunning, Defaults::V1, 24),
-        (Limits::ClusterRunning, Defaults::V2, 21),
-        (Limits::ClusterRate, Defaults::V1, 48),
-        (Limits::ClusterRate, Defaults::V2, 42),
-        (Limits::KeyRunning, Defaults::V2, 48),
+    for (limits, share) in [
+        (Limits::None, 14),
+        (Limits::ClusterRunning, 21),
+        (Limits::ClusterRate, 42),
+        (Limits::KeyRunning, 48),
     ] {
         let log = Log::default();
-        let mut sim = cluster(defaults, &log);
+        let mut sim = cluster(&log);
         let begin = move |node: Node, key, count, seconds| async move {
             let customer = node.grain::<Customer>(key);
             customer.begin(limits, count, seconds).await.unwrap();
         };
         sim.run_on(0, move |node| begin(node, 0, BACKLOG, 10));
         sim.run_for(secs(3));
-        assert_eq!(log.count("0"), share, "{limits:?}, {defaults:?}");
+        assert_eq!(log.count("0"), share, "{limits:?}");
 
-        if defaults == Defaults::V2 && !matches!(limits, Limits::KeyRunning) {
+        if !matches!(limits, Limits::KeyRunning) {
             // Some of these are on the backlog's node.
             for key in 1..=12 {
                 sim.run_on(0, move |node| begin(node, key, 1, 0));
@@ -118,7 +114,7 @@ fn backlog_of_one_key_takes_its_share_and_still_completes() {
             assert_eq!(log.all().len(), share + 12, "{limits:?}");
         }
         sim.run_for(secs(45));
-        assert_eq!(log.count("0"), BACKLOG, "{limits:?}, {defaults:?}");
+        assert_eq!(log.count("0"), BACKLOG, "{limits:?}");
     }
 }
 
@@ -126,7 +122,7 @@ fn backlog_of_one_key_takes_its_share_and_still_completes() {
 fn many_keys_together_use_the_whole_capacity() {
     for (limits, capacity) in [(Limits::None, NODES * SLOTS), (Limits::ClusterRunning, 24)] {
         let log = Log::default();
-        let mut sim = cluster(Defaults::V2, &log);
+        let mut sim = cluster(&log);
         sim.run_on(0, move |node| async move {
             for key in 0..60 {
                 let customer = node.grain::<Customer>(key);

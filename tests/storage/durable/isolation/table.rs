@@ -193,7 +193,8 @@ struct Observed {
 async fn observe(queue: Queue, trouble: Option<Trouble>) -> Observed {
     let world = World::default();
     let node = queue.start(&world).await;
-    pass(1).await;
+    // The first sweep of idempotency keys warns on a store without indexes.
+    pass(11).await;
     let warnings = Warnings::capture_from(tracing::Level::INFO);
     if let Some(trouble) = trouble {
         let place = match (queue, trouble) {
