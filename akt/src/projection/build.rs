@@ -1,12 +1,10 @@
 //! Identifies a projection's builds. A build is a setup and the events that are handled after it.
 //!
-//! The stored format has no field for this, and nodes of version 0.1.1 write back only the fields
-//! that they know. So a [`Build`] is encoded in the record's map of failures, which those nodes keep
-//! in every update except a rebuild.
+//! The stored format has no field for this, so a [`Build`] is encoded in the record's map of failures.
 //!
-//! A record without a build is therefore either new to this version, or was rebuilt by such a node,
-//! or was removed and created again by one. A [marker](mark_started) that outlives the record tells the
-//! first case from the others.
+//! Version 0.1.1 stored no build. It also removed the build of a later version when it rebuilt the
+//! projection, or created it again. A [marker](mark_started) that outlives the record tells a record that
+//! never had a build from one that has lost it.
 
 use std::collections::BTreeMap;
 
@@ -56,12 +54,12 @@ pub(super) struct Build {
     /// for the nodes that control the projection without running it.
     pub(super) reads_states: bool,
     /// The output must have every stored state. A build that starts at the end or at a given time does not
-    /// need that. Nodes of version 0.1.4 drop this field.
+    /// need that. It is not set in a record that version 0.1.4 wrote last.
     pub(super) needs_backfill: bool,
     /// Some events had been deleted before the setup.
     pub(super) is_incomplete: bool,
-    /// The store in which the tables are known to match the offsets. Nodes of version 0.1.2 drop
-    /// this field and the next.
+    /// The store in which the tables are known to match the offsets. It is missing from a record
+    /// that version 0.1.2 wrote last.
     pub(super) store_id: Option<u64>,
     pub(super) pin: Option<VersionPin>,
 }

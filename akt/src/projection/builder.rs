@@ -295,14 +295,13 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
         self
     }
 
-    /// Sets the delays between retries of an event. By default, they double from
-    /// [`PROJECTION_BACKOFF_MIN`] to [`PROJECTION_BACKOFF_MAX`].
+    /// Sets the delays between retries of an event. By default, they double from 100 ms to 10 seconds.
     pub fn backoff(mut self, backoff: Backoff) -> Self {
         self.options.backoff = backoff;
         self
     }
 
-    /// Sets the timeout of one call to the handler or a hook. Defaults to [`PROJECTION_TIMEOUT`].
+    /// Sets the timeout of one call to the handler or a hook. Defaults to 30 seconds.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.options.timeout = timeout;
         self

@@ -59,7 +59,7 @@ pub(crate) enum Command {
     Resume,
     Skip,
     Rebuild,
-    /// The admin API has a flag for this, which nodes of version 0.1.1 ignore.
+    /// The admin API selects this with a flag on `Rebuild`.
     #[serde(skip)]
     ForceRebuild,
     Remove,

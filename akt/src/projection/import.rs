@@ -1,7 +1,7 @@
 //! Notices that a projection's offsets were imported without its tables.
 //!
 //! A build records the ID of the store that has its tables, and the target of an import has another
-//! ID. Releases before 0.1.3 record none, so for their builds the only sign is that no table exists.
+//! ID. Releases before 0.1.3 recorded none, so for their builds the only sign is that no table exists.
 
 use std::iter::once;
 use std::time::SystemTime;

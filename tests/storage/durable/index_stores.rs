@@ -101,7 +101,7 @@ pub async fn execute(url: &str, sql: &str) {
 async fn check_other_writers(url: &str, copy: &str) {
     write_sample(&*open(url).await).await;
     let store = open(url).await;
-    // Like a commit of akt 0.1.2, each update assigns the state.
+    // Each update assigns the state, but does not maintain the indexes.
     let update =
         |columns: &str| format!("UPDATE akt_entities SET sequence = sequence + 1, {columns}");
     execute(url, &update("state = state")).await;

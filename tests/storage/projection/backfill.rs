@@ -78,7 +78,8 @@ fn each_once(count: u64) -> BTreeMap<u64, Vec<Option<u64>>> {
 
 fn bare(store: impl Into<StoreSource>) -> NodeBuilder {
     let builder = Node::builder("shop").read_env(false).handle_signals(false);
-    builder.store(store)
+    // Hosts of two releases run side by side, and share only the store.
+    builder.store(store).exclusive_store(false)
 }
 
 async fn host<G: GrainSpec>(builder: NodeBuilder) -> Node {
@@ -240,7 +241,7 @@ async fn only_a_host_that_may_omit_changes_repeats_the_backfill() {
     let _other_kind = host::<Account>(bare(store.clone())).await;
     assert_eq!(state().await, State::Running);
 
-    // Version 0.1.4 writes to the list of hosts without updating its state.
+    // Version 0.1.4 wrote to the list of hosts without updating its state.
     overwrite(&store, hosts(), None).await;
     assert_eq!(state().await, State::Backfilling);
     wait_until_caught_up(&node).await;

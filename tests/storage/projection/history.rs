@@ -1,6 +1,5 @@
 //! Rebuilds and new projections after events were deleted.
 
-use akt::base::limits::PROJECTION_BATCH;
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{
@@ -10,6 +9,9 @@ use akt::persistence::store::{
 
 use crate::projection::fixtures::*;
 use crate::projection::sql::postgres;
+
+/// The number of events that a runner reads at once.
+const PROJECTION_BATCH: usize = 4096;
 
 #[grain(key = u64, name = "Meter", durable(events = u64, snapshot_every = 10, keep_events = 1))]
 #[derive(Default)]
@@ -137,7 +139,8 @@ async fn check_all(store: impl Into<StoreSource> + Clone) {
     let start = async || {
         let master = MasterKey::from_hex(&"7b".repeat(32)).unwrap();
         let builder = builder(store.clone()).encryption(Encryption::new(master, keys.clone()));
-        builder.grain::<Meter>().start().await.unwrap()
+        let builder = builder.exclusive_store(false).grain::<Meter>();
+        builder.start().await.unwrap()
     };
     let node = start().await;
     let other = start().await;

@@ -79,7 +79,7 @@ async fn live_readers_survive_outage_and_writer_clock_skew() {
     store.heal();
 
     let past = builder(store).system(|system| system.wall_clock_from(SystemTime::UNIX_EPOCH));
-    let past = past.start().await.unwrap();
+    let past = past.exclusive_store(false).start().await.unwrap();
     deposit(&past, "a", [2]).await;
     deposit(&past, "b", [3]).await;
     let one = soon(one).await.unwrap().unwrap();

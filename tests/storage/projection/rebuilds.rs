@@ -120,7 +120,7 @@ async fn rebuild_applies_keyed_calls_again_on_postgres() {
 }
 
 /// The mode, whether it is set up, the runners, the owners, the failures, the skips and the last
-/// error: a projection's data as version 0.1.1 reads and writes it, after the format's version byte.
+/// error: a projection's data as version 0.1.1 stored it, after the format's version byte.
 type ReleasedData = (
     u8,
     bool,
@@ -131,7 +131,7 @@ type ReleasedData = (
     Option<(u64, String)>,
 );
 
-/// Imitates a write by a node of version 0.1.1.
+/// Leaves the record as a write by version 0.1.1 would have.
 async fn update_as_released(
     store: &MemoryStore,
     rewinds: bool,
@@ -170,7 +170,7 @@ fn suffixes(log: &Log) -> Projection<String, Change> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn released_nodes_change_the_key_only_by_rebuilding() {
+async fn record_of_an_earlier_release_has_new_keys_only_if_it_was_rebuilt() {
     let store = MemoryStore::new();
     let log = Log::default();
     let (node, projection) = start(store.clone(), suffixes(&log)).await;

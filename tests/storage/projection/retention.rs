@@ -48,6 +48,7 @@ async fn every_state_change_is_delivered_and_only_the_latest_is_kept() {
     pass(secs(6)).await;
     assert_eq!(stored(&node).await, ["5:d"]);
 
+    node.shutdown().await;
     let other = builder(store).start().await.unwrap();
     assert_eq!(other.grain::<Label>(1).get().await.unwrap(), "d");
 }

@@ -56,7 +56,8 @@ async fn rebuild_warns_only_without_a_setup() {
 /// Nodes without a network do not see each other, so both handle every slice, as in a split brain.
 async fn check_exactly_once(url: &str) {
     let (node, projection) = start(url, balances()).await;
-    let (other, _) = start(url, balances()).await;
+    let other = builder(url).exclusive_store(false).projection(balances());
+    let other = other.start().await.unwrap();
     for _ in 0..10 {
         let deposits = (0..20).map(|key| deposit([&node, &other][key % 2], key, [1; 10]));
         join_all(deposits).await;
@@ -250,7 +251,8 @@ async fn postgres_skips_nothing_when_a_transaction_commits_late() {
     let url = postgres("late").await;
     let seen = Seen::default();
     let (node, projection) = start(&*url, seen.projection()).await;
-    let other = builder(&*url).start().await.unwrap();
+    let other = builder(&*url).exclusive_store(false);
+    let other = other.start().await.unwrap();
     let mut keys = (0..).map(|key: u32| key.to_string());
     let neighbor = keys.find(|key| entity(key).slice() == entity("a").slice());
     let neighbor = neighbor.unwrap();
@@ -302,8 +304,6 @@ async fn postgres_crash_during_a_transaction_is_survived() {
 
     let recovered = status(&projection, |status| status.lag == 0).await;
     assert!(recovered.last_error.is_some() && recovered.state == State::Running);
-    assert_eq!(
-        totals(&builder(url).start().await.unwrap()).await,
-        (200, 200)
-    );
+    let other = builder(url).exclusive_store(false).start().await.unwrap();
+    assert_eq!(totals(&other).await, (200, 200));
 }

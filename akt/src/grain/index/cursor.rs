@@ -44,6 +44,5 @@ fn parse_hex(text: &str, max_bytes: usize) -> Option<Bytes> {
     if text.len() > max_bytes * 2 {
         return None;
     }
-    let byte = |at: usize| u8::from_str_radix(text.get(at..at + 2)?, 16).ok();
-    (0..text.len()).step_by(2).map(byte).collect()
+    hex::decode(text).ok().map(Bytes::from)
 }

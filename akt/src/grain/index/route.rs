@@ -167,7 +167,7 @@ async fn ask(
     for node in nodes.into_iter().take(ATTEMPTS) {
         let response = remote.request(node, request).await;
         match response.and_then(|reply| reply.map_err(decode_fault)) {
-            // The second is the reply of akt 0.1.2 and earlier.
+            // The second is the reply of a member that is starting, or lacks the feature `persistence`.
             Ok(Reply::NotHosted) | Err(AskFault::NotSent(SendFault::NoSuchActor)) => {}
             Err(fault) if fault.is_transient() => result = Err(fault),
             last => return last,

@@ -42,7 +42,7 @@ pub(super) struct Subscribe {
     pub(super) id: SubscriptionId,
     /// What the policy and the hook see.
     pub(super) method: String,
-    /// The subscriber has reached the grain before. Releases before 0.1.5 neither send nor read this.
+    /// The subscriber has reached the grain before.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_renewal: bool,
 }

@@ -72,8 +72,6 @@ async fn register(target: Target, contact: Contact) -> Result<Registration, AskF
     loop {
         let delay = match Registration::open(&target).await {
             Ok(registration) => return Ok(registration),
-            // The host runs a version of akt without subscriptions.
-            Err(fault) if fault.is_unknown_handler() => return Err(fault),
             Err(fault) => retries.after(&target, fault)?,
         };
         time::sleep(delay).await;

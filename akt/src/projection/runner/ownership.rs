@@ -18,7 +18,7 @@ use crate::projection::{BoxError, import, parts};
 impl Runner {
     pub(super) fn needs_import_check(&self) -> bool {
         let control = &self.record.control;
-        // A node of an earlier release drops the store's ID whenever it writes the record.
+        // A halt clears the store's ID, and this node may have missed the halt and seen only the resume.
         let lacks_id =
             self.definition.options.uses_sql && control.is_set_up && control.store_id().is_none();
         control.mode != Mode::Running || lacks_id

@@ -1,7 +1,7 @@
 //! Keeps a build that starts during a rolling upgrade on one `app_version`.
 //!
 //! The version is pinned before the setup. A node with another version removes itself from the
-//! runners, so slices are assigned by the same rule in every release.
+//! runners, so the assignment of slices need not know the pin.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

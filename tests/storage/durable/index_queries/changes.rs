@@ -155,7 +155,7 @@ struct Run<'a> {
 
 impl Run<'_> {
     fn builder(&self, release: &Release) -> NodeBuilder {
-        (release.register)(builder((self.store)()))
+        (release.register)(overlapping((self.store)()))
     }
 
     async fn write(&mut self, release: &Release, node: &Node, key: u64, sample: u8) {

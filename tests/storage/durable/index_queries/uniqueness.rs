@@ -134,8 +134,8 @@ async fn correction_to_a_taken_value_is_written_and_reported() {
 /// Replaces a plain index by a unique one while both releases accept new values.
 async fn check_promotion(store: &dyn Fn() -> StoreSource, encryption: Option<Encryption>) {
     let builder = || match encryption.clone() {
-        Some(encryption) => builder(store()).encryption(encryption),
-        None => builder(store()),
+        Some(encryption) => overlapping(store()).encryption(encryption),
+        None => overlapping(store()),
     };
     let opened = store().open().await.unwrap();
     let indexes = opened.secondary_indexes().unwrap();
