@@ -22,7 +22,6 @@ pub fn plan(length: Duration) -> Plan {
     let mut features: BTreeSet<_> = USAGE.iter().copied().collect();
     // A call that panics is postponed for half a minute.
     features.remove(&Feature::Panics);
-    features.insert(Feature::DefaultsV2);
     let mut random = Seeded::new();
     let mut plan = Plan::with(0, features, length, &mut random);
     plan.add_catalog(&mut random);

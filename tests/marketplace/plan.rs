@@ -30,9 +30,6 @@ features! {
     // A seed chooses the next two groups last, so they do not affect its other choices.
     CATALOG: [Catalog, CatalogExpiry]
     LIVE: [Tasks, Views]
-    // A seed chooses these after everything else. The first release has `Defaults::V2` with
-    // `DefaultsV2`. With `NewDefaults`, the later releases have the other version.
-    DEFAULTS: [DefaultsV2, NewDefaults]
     FAULTS: [
         Deploy, Crash, Outage, Pause, Partition, BrokenLink, PacketLoss, StoreCut, LostAcks, Restore,
         KeyStoreCut, ClockJump,
@@ -124,11 +121,10 @@ impl Plan {
         if plan.features.contains(&Feature::Sagas) {
             plan.add_similar_ids(&mut random);
         }
-        if random.below(2) == 0 {
-            plan.features.insert(Feature::DefaultsV2);
-        }
-        if plan.features.contains(&Feature::Deploy) && random.below(3) > 0 {
-            plan.features.insert(Feature::NewDefaults);
+        // These draws choose nothing. Without them, seeds would lose the bad neighbors that they have.
+        random.below(2);
+        if plan.features.contains(&Feature::Deploy) {
+            random.below(3);
         }
         if random.below(4) == 0 {
             plan.features.extend(NEIGHBOR);

@@ -16,7 +16,6 @@ mod wallet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use akt::Defaults;
 use akt::grain::live::Broadcast;
 use akt::grain::{Grain, GrainKind};
 use akt::node::NodeBuilder;
@@ -60,16 +59,6 @@ pub struct Process {
 impl Release {
     pub fn of(system: &ActorSystem) -> Self {
         system.extension::<Process>().unwrap().release
-    }
-
-    fn defaults(self, world: &World) -> Defaults {
-        let begins_with_v2 = world.uses(Feature::DefaultsV2);
-        let has_changed = self != Self::First && world.uses(Feature::NewDefaults);
-        if begins_with_v2 == has_changed {
-            Defaults::V1
-        } else {
-            Defaults::V2
-        }
     }
 }
 
@@ -135,7 +124,6 @@ pub fn configure(mut node: NodeBuilder, process: Process, keys: impl KeyStore) -
     let release = process.release;
     let is_closing = release == Release::Closing;
     node = node
-        .defaults(release.defaults(world))
         .app_version(format!("{release:?}"))
         .system(|system| {
             system

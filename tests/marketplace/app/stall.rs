@@ -50,7 +50,7 @@ fn page<'a, K: Clone + 'a>(
         .collect()
 }
 
-#[grain(key = u64, name = "market.Stall", durable(discard_on_error), idle = "4s")]
+#[grain(key = u64, name = "market.Stall", durable, idle = "4s")]
 #[derive(Default)]
 pub struct Stall {
     changes: Vec<Change>,

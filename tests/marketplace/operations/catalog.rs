@@ -84,12 +84,9 @@ async fn check_refusal<T, E>(
 pub async fn change_seller(user: &mut User) -> Checked<Outcome> {
     let seller = choose_kind(user).at(choose_key(user));
     let change = choose_change(user);
-    // A stall asks for this. A supplier leaves it to the defaults, so every release must have them.
-    let discards_on_error = seller.kind == SellerKind::Stall
-        || (user.world.has(Feature::DefaultsV2) && !user.world.has(Feature::NewDefaults));
     let ending = match user.below(4) {
         0 if seller.key == DELETABLE => Ending::Delete,
-        1 if discards_on_error && user.world.uses(Feature::Declines) => Ending::Decline,
+        1 if user.world.uses(Feature::Declines) => Ending::Decline,
         _ => Ending::Commit,
     };
     let result = if seller.kind == SellerKind::Stall {
