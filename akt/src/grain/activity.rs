@@ -37,10 +37,8 @@ const ATTEMPTS: usize = 3;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum IsActiveError {
-    /// A node does not serve the request, because it runs akt 0.1.2 or earlier, or is restarting.
-    #[error(
-        "the node at {node} does not serve `is_active`; upgrade it, or retry if it is restarting"
-    )]
+    /// A node does not serve the request, because it is starting or restarting.
+    #[error("the node at {node} does not serve `is_active` yet; retry once it has started")]
     Unsupported {
         /// The node's address.
         node: SocketAddr,
@@ -51,7 +49,7 @@ pub enum IsActiveError {
 }
 
 impl IsActiveError {
-    /// Returns `true` if a retry may succeed, which includes one after a rolling upgrade.
+    /// Returns `true` if a retry may succeed.
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
@@ -218,13 +216,11 @@ pub(super) async fn other_hosts(
     let known = time::poll_until(|| {
         coordinator.sync();
         let view = coordinator.view();
-        view.layout.is_legacy() || (view.is_joined && !view.is_provisional)
+        view.is_joined && !view.is_provisional
     });
     let known = time::within(limits::GRAIN_HANDOFF_TIMEOUT, known).await;
     known.ok_or(SendFault::GrainMoving)?;
     let mut hosts = BTreeSet::from_iter(coordinator.announcers(kind));
-    // A legacy member hosts every kind without announcing it.
-    hosts.extend(coordinator.view().layout.hosts_of(kind));
     hosts.remove(&coordinator.me);
     Ok(hosts)
 }
@@ -300,13 +296,16 @@ mod tests {
 
     #[test]
     fn error_names_the_node_that_lacks_the_request() {
-        let old = SocketAddr::from(([127, 0, 0, 1], 1));
-        let new = SocketAddr::from(([127, 0, 0, 1], 2));
-        let expected = Err(IsActiveError::Unsupported { node: old });
+        let starting = SocketAddr::from(([127, 0, 0, 1], 1));
+        let asked = SocketAddr::from(([127, 0, 0, 1], 2));
+        let expected = Err(IsActiveError::Unsupported { node: starting });
         assert_eq!(
-            outcome_of(old, Err(SendFault::NoSuchActor.into())),
+            outcome_of(starting, Err(SendFault::NoSuchActor.into())),
             expected
         );
-        assert_eq!(outcome_of(new, Ok(Reply::Unsupported(old))), expected);
+        assert_eq!(
+            outcome_of(asked, Ok(Reply::Unsupported(starting))),
+            expected
+        );
     }
 }

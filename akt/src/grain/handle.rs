@@ -34,7 +34,7 @@ pub struct Grains {
 
 impl Grains {
     /// Returns a builder for a grain service on this member of `cluster`.
-    pub fn builder(cluster: &Cluster) -> GrainsBuilder {
+    pub(crate) fn builder(cluster: &Cluster) -> GrainsBuilder {
         GrainsBuilder {
             cluster: cluster.clone(),
             kinds: Vec::new(),
@@ -175,7 +175,8 @@ impl fmt::Debug for Grains {
     }
 }
 
-/// Options for a grain service, created by [`Grains::builder`].
+/// Options for a grain service, which [`NodeBuilder::grains`](crate::node::NodeBuilder::grains) passes
+/// to its closure.
 #[must_use]
 pub struct GrainsBuilder {
     cluster: Cluster,
@@ -312,16 +313,13 @@ impl GrainsBuilder {
     }
 
     /// Sets this node's share of the grains, relative to the other hosts of each kind. It must be
-    /// between 1, the default, and [`NODE_WEIGHT_MAX`](limits::NODE_WEIGHT_MAX).
-    ///
-    /// Weights apply once no host runs version 0.1.1 or earlier.
+    /// between 1, the default, and 10,000.
     pub fn weight(mut self, weight: u32) -> Self {
         self.hosting.weight = weight;
         self
     }
 
-    /// Sets how many unused grains per second this node hands to new members. Defaults to
-    /// [`GRAIN_REBALANCE_RATE`](limits::GRAIN_REBALANCE_RATE).
+    /// Sets how many unused grains per second this node hands to new members. Defaults to 20,000.
     ///
     /// Grains that are called, strict grains and the grains of a leaving node move without delay.
     pub fn rebalance_rate(mut self, per_second: u32) -> Self {
@@ -346,14 +344,14 @@ impl GrainsBuilder {
     }
 
     /// Sets how many grains per second this node activates to [keep them alive](Ctx::keep_alive).
-    /// Defaults to [`GRAIN_REACTIVATION_RATE`](limits::GRAIN_REACTIVATION_RATE).
+    /// Defaults to 200.
     pub fn reactivation_rate(mut self, per_second: u32) -> Self {
         self.hosting.reactivation_rate = per_second.max(1);
         self
     }
 
     /// Sets the memory use at which this node evicts its least recently used grains. Defaults to
-    /// [80%](limits::GRAIN_MEMORY_PERCENT) of the container's or machine's memory.
+    /// 80% of the container's or machine's memory.
     ///
     /// It applies to durable grains that lose nothing by it, and to kinds that are
     /// [evictable](GrainKind::evictable).
@@ -362,8 +360,7 @@ impl GrainsBuilder {
         self
     }
 
-    /// Sets how long a grain must be unused before any limit evicts it. Defaults to
-    /// [one second](limits::GRAIN_EVICTION_MIN_IDLE).
+    /// Sets how long a grain must be unused before any limit evicts it. Defaults to one second.
     ///
     /// Grains that are called at least this often stay active even above a limit, instead of being
     /// evicted and reloaded in a loop. The node needs memory for all grains used within this time.
@@ -406,8 +403,8 @@ impl GrainsBuilder {
     ///
     /// # Errors
     /// Fails if a kind is registered twice or shares its [wire name](WireNameTaken) with another
-    /// type, or if the system already has a grain service.
-    pub fn start(mut self) -> Result<Grains, GrainsError> {
+    /// type.
+    pub(crate) fn start(mut self) -> Result<Grains, GrainsError> {
         self.invalid.take().map_or(Ok(()), Err)?;
         let weight = self.hosting.weight;
         if !(1..=limits::NODE_WEIGHT_MAX).contains(&weight) {
@@ -431,9 +428,10 @@ impl GrainsBuilder {
                 });
             }
         }
-        if Service::is_running(system) {
-            return Err(GrainsError::AlreadyRunning);
-        }
+        debug_assert!(
+            !Service::is_running(system),
+            "a system has one grain service"
+        );
         #[cfg(feature = "persistence")]
         self.monitor_hosts();
         if let Some(remote) = self.cluster.remote() {
@@ -480,9 +478,6 @@ pub enum GrainsError {
     /// A kind shares its wire name with another kind or actor type in this system.
     #[error(transparent)]
     WireNameTaken(#[from] Box<WireNameTaken>),
-    /// The system already has a grain service.
-    #[error("the system already has a grain service; register all kinds with that one")]
-    AlreadyRunning,
     /// The node's weight is out of range.
     #[error("invalid weight {weight}; use 1 to {}", limits::NODE_WEIGHT_MAX)]
     InvalidWeight {

@@ -20,7 +20,7 @@ impl Host {
     /// Returns `false` if the call comes from outside the cluster, and its handler is private or the
     /// policy refuses it. A member's generated HTTP route cannot call a private handler either.
     pub(super) fn permits(&self, key: &[u8], call: &InboundCall) -> bool {
-        // Only a member with another release can have a route for it.
+        // Only a member with another release of the program can have a route for it.
         if call.is_from_route() && self.is_private(call) {
             let kind = self.name.text;
             if self.router.system().is_first_warning("private route", kind) {
@@ -136,7 +136,7 @@ impl Host {
         }
         let coordinator = &self.router.coordinator;
         let view = coordinator.view();
-        if is_starting || (remote.is_some() && !view.is_joined && !view.layout.is_legacy()) {
+        if is_starting || (remote.is_some() && !view.is_joined) {
             return self.refuse_call(key, SendFault::GrainMoving, call);
         }
         let owner = view.layout.owner(self.kind_id(), key);

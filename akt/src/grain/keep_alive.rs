@@ -1,8 +1,8 @@
 //! Grains that stay active without being called.
 //!
-//! The control log records each as a schedule that is never due, which voters of version 0.1.1
-//! store like any other. Every host keeps a copy of the list, and activates the grains on it that it
-//! owns. So once a host has the list, it needs no quorum to replace a lost node.
+//! The control log records each as a schedule that is never due. Every host keeps a copy of the list,
+//! and activates the grains on it that it owns. So once a host has the list, it needs no quorum to
+//! replace a lost node.
 //!
 //! A purge, an erasure or an expiry takes the grain off the list. A host could not decide that from the
 //! store, where a purged grain looks like one that has no state to store.
@@ -122,7 +122,7 @@ impl<A: Actor> Ctx<A> {
 
 /// The names under which the control log may record a grain.
 struct Names {
-    /// The name that every release uses, unless another grain whose key has the same hash holds it.
+    /// The usual name, unless another grain whose key has the same hash holds it.
     shared: Option<String>,
     own: String,
 }
@@ -213,7 +213,7 @@ async fn notify_owner(service: &Service, request: Unlisted) {
         && let Some(remote) = coordinator.cluster.remote()
     {
         let confirmed = async {
-            // A release before 0.1.4 refuses the request, and learns of the change from its next read.
+            // An owner that does not get the request learns of the change from its next read.
             if remote.request(owner.addr, &request).await.is_err() {
                 std::future::pending::<()>().await;
             }

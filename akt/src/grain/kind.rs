@@ -335,7 +335,7 @@ impl<G: Grain> GrainKind<G> {
     /// the fields have the same type and the kinds have the same hosts. Of a nested key, the first
     /// integer, string or other simple value counts. A strict or stateless kind cannot be grouped.
     ///
-    /// It applies once every host of the kind sets it, and no host runs version 0.1.1 or earlier.
+    /// It applies once every host of the kind sets it.
     pub fn group_by_first_field(mut self) -> Self {
         self.erased.first_field = Some(KeyField::first_of::<G::Key>);
         self
@@ -382,7 +382,7 @@ impl<G: Grain> GrainKind<G> {
     /// [Purges](crate::persistence::data::StoredEntity::purge) each grain that was not written for
     /// `lifetime`, unless it has a reminder or a waiting durable send. Reads do not keep it.
     ///
-    /// The hosts read all keys of the kind [eight times](crate::base::limits::EXPIRY_SWEEPS) per
+    /// The hosts read all keys of the kind eight times per
     /// lifetime, so a grain is purged after 1 to about 1.3 lifetimes. For those that are already
     /// stored, the time starts at the first sweep. A shorter `lifetime` in a later release applies to the
     /// time that has already passed.

@@ -41,9 +41,6 @@
 //! - A grain that fails is restarted like an actor. If its start hook fails, waiting asks fail with
 //!   [`SendFault::GrainNotStarted`](crate::actor::SendFault::GrainNotStarted), waiting tells become
 //!   dead letters, and the next call tries again.
-//!
-//! While a node of version 0.1.0 is a member, every member must host every kind, and handoffs are
-//! not ordered.
 
 mod activation;
 mod activity;
@@ -108,6 +105,7 @@ pub(crate) use kind::Registration;
 pub use listing::{ListEntry, ListPage};
 pub use named::{ClusterSpawn, Placement, RelocationEvent};
 pub use readiness::NotReady;
+#[doc(hidden)]
 pub use reference::GrainReference;
 #[cfg(feature = "http")]
 pub(crate) use refusal::EarlyRefusal;

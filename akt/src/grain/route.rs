@@ -375,15 +375,11 @@ impl Route {
 
     /// Applies wherever the grain is, because it can move to this node while the ask waits.
     pub(super) fn default_timeout(&self) -> Option<DefaultTimeout> {
-        let system = self.system();
-        if !system.switches().times_out_local_grain_asks {
-            return None;
-        }
         let (host, _) = self.host_and_key().ok()?;
         let remote = host.router.remote();
         Some(DefaultTimeout {
             limit: remote.map_or(REMOTE_ASK_TIMEOUT, Remote::ask_timeout),
-            runtime: system.runtime().clone(),
+            runtime: self.system().runtime().clone(),
         })
     }
 

@@ -1,7 +1,7 @@
 //! Cluster-wide schedules. The control log's leader claims each tick in the log, and then calls.
 //!
 //! Pausing claims the next tick without making its call, and sets the one after it to [`PAUSED`].
-//! So it needs no command of its own, and voters of version 0.1.1 apply it.
+//! A pause has no command of its own, and the logs in data directories hold it in this form.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

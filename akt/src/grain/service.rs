@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::actor::{ActorPath, AnyRef, InboundCall, SendFault};
-use crate::base::{limits, time};
+use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
@@ -80,8 +80,7 @@ pub(super) fn host_of(system: &ActorSystem, vtable: &'static KindVTable) -> Opti
     }
 }
 
-/// Returns the markers of the indexes, the notices of events, the `drop_fields` and the task types that
-/// this node has.
+/// Returns the markers of the indexes, the `drop_fields` and the task types that this node has.
 #[cfg(feature = "persistence")]
 fn storage_markers(
     system: &ActorSystem,
@@ -90,11 +89,9 @@ fn storage_markers(
 ) -> Vec<KindId> {
     let types = kinds.iter().filter_map(|kind| (kind.stored_types)(kind));
     let dropped = types.filter_map(|types| super::durable::upgrade::marker(&*types));
-    let has_durable_kinds = kinds.iter().any(|kind| kind.vtable.is_durable);
     indexes
         .iter()
         .map(|index| index.marker)
-        .chain(has_durable_kinds.then_some(super::durable::announce::MARKER))
         .chain(dropped)
         .chain(super::task::markers(system))
         .collect()
@@ -152,7 +149,6 @@ impl Service {
         let registered = Arc::clone(&system.grain_slot::<Registered>().0);
         registered.store(Some(Arc::clone(&service)));
 
-        // The caller's runtime may shut down before the system's.
         let runtime = system.runtime();
         let sweeps = service.hosts.values().map(|host| sweep(Arc::clone(host)));
         let mut tasks: Vec<_> = sweeps.map(|sweep| task::spawn_on(runtime, sweep)).collect();
@@ -524,17 +520,9 @@ impl InboundGrain for Inbound {
     }
 }
 
-/// Leaves the cluster. With a legacy member, grains move only after that, so it also waits for them.
 async fn leave(service: Weak<Service>) {
-    let Some(service) = service.upgrade() else {
-        return;
-    };
-    let coordinator = service.coordinator();
-    coordinator.cluster.leave().await;
-    let moved =
-        time::poll_until(|| !coordinator.view().layout.is_legacy() || service.entries().len() == 0);
-    if time::within(limits::GRAIN_DRAIN, moved).await.is_none() {
-        tracing::warn!("grain drain timed out");
+    if let Some(service) = service.upgrade() {
+        service.coordinator().cluster.leave().await;
     }
 }
 

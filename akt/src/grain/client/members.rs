@@ -13,7 +13,7 @@ use futures_util::future::select;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, watch};
 
-use super::routes::{Agreed, Routes};
+use super::routes::Routes;
 use super::{FlushForwarded, Gateway, Leaving, REFRESH, Relayed, WatchTopology};
 use crate::actor::{AskFault, InboundCall, SendFault};
 use crate::base::join::join_all;
@@ -34,7 +34,6 @@ struct Report {
     load: u64,
     members: Vec<NodeId>,
     hosts: Option<Hosts>,
-    uses_markers: bool,
     /// The incarnation that has announced that it is leaving.
     leaving: Option<NodeId>,
 }
@@ -261,15 +260,9 @@ impl Members {
             // costs a hop.
             let views = || reports.values().filter_map(|report| report.hosts.as_ref());
             let first = views().next();
-            let hosts = first
+            let agreed = first
                 .filter(|first| views().all(|view| view == *first))
                 .cloned();
-            // An older member that hosts nothing does not report this.
-            let uses_markers = reports.values().any(|report| report.uses_markers);
-            let agreed = hosts.map(|hosts| Agreed {
-                hosts,
-                uses_markers,
-            });
             drop(reports);
             let mut routes = self.routes.write();
             let diverts = routes.update(agreed, usable, &reachable);
@@ -391,7 +384,6 @@ impl Members {
         let report = reachable.entry(addr).or_default();
         report.members = topology.members;
         report.hosts = topology.hosts;
-        report.uses_markers = topology.uses_markers;
         if let Ok(info) = info {
             report.load = info.load;
             report.leaving.take_if(|node| *node != info.node);

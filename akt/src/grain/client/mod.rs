@@ -44,9 +44,6 @@ struct Topology {
     members: Vec<NodeId>,
     /// By grain kind. `None` until the member knows the other hosts.
     hosts: Option<Hosts>,
-    /// Whether the weights and groups among `hosts` apply.
-    #[serde(default)]
-    uses_markers: bool,
 }
 
 impl Request for WatchTopology {
@@ -159,7 +156,6 @@ pub(super) fn serve_topology(remote: &Remote, service: Weak<Service>) {
                     .map(|member| member.node)
                     .collect(),
                 hosts: view.is_joined.then(|| view.layout.hosts()),
-                uses_markers: view.is_joined && view.layout.placements.uses_markers(),
             }
         }
     });

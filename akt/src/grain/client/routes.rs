@@ -7,16 +7,10 @@ use crate::cluster::{Hosts, Placements};
 use crate::remote::hash_of;
 use crate::wire::KindId;
 
-/// What the members agree on about placement.
-#[derive(Default, PartialEq)]
-pub(super) struct Agreed {
-    pub(super) hosts: Hosts,
-    pub(super) uses_markers: bool,
-}
-
 #[derive(Default)]
 pub(super) struct Routes {
-    agreed: Agreed,
+    /// The hosts that the members last agreed on.
+    agreed: Hosts,
     placements: Placements,
     /// The members that are reachable and not leaving.
     pub(super) usable: BTreeSet<SocketAddr>,
@@ -44,16 +38,14 @@ impl Routes {
     /// reachable.
     pub(super) fn update(
         &mut self,
-        agreed: Option<Agreed>,
+        agreed: Option<Hosts>,
         usable: BTreeSet<SocketAddr>,
         reachable: &BTreeSet<SocketAddr>,
     ) -> bool {
         let agreed = agreed.filter(|agreed| *agreed != self.agreed);
         let diverts = agreed.is_some() || usable != &self.usable & reachable;
         if let Some(agreed) = agreed {
-            self.placements = Placements::new(&agreed.hosts, agreed.uses_markers);
-            // The members also wait for an older host that is draining. Until then, calls take a hop.
-            self.placements.apply_slice_markers(&agreed.hosts);
+            self.placements = Placements::new(&agreed);
             self.agreed = agreed;
         }
         self.usable = usable;

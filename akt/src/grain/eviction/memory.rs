@@ -26,7 +26,7 @@ pub enum MemoryThreshold {
     /// A percentage of the memory limit of the process's cgroup (v1 or v2), or of the machine's
     /// memory if there is no limit. All processes in that cgroup count. On the machine or in a parent
     /// cgroup, it is a percentage of the memory that other processes leave. It is
-    /// clamped to between 1 and 100, and the default is [80](limits::GRAIN_MEMORY_PERCENT).
+    /// clamped to between 1 and 100, and the default is 80.
     Percent(u8),
     /// The resident memory of this process.
     Bytes(u64),

@@ -12,9 +12,7 @@ use tokio::sync::{Notify, watch};
 use crate::actor::{SendFault, WireName};
 use crate::base::time;
 use crate::cluster::control::Sessions;
-use crate::cluster::{
-    Cluster, Member, Placements, READS_SLICE_MARKERS, group_marker, slice_marker, weight_marker,
-};
+use crate::cluster::{Cluster, Member, Placements, group_marker, slice_marker, weight_marker};
 use crate::grain::entry::Entry;
 use crate::grain::handoff::Fence;
 use crate::grain::handoff::resolve::Resolving;
@@ -48,7 +46,7 @@ pub(in crate::grain) struct View {
     pub(in crate::grain) is_joined: bool,
     /// See [`Roster::is_provisional`].
     pub(in crate::grain) is_provisional: bool,
-    /// Handoffs are not coordinated, because a legacy node is a member or this node has left.
+    /// Handoffs are not coordinated, because this node has left or closed its grain service.
     pub(super) is_unordered: bool,
     /// This node hosts nothing and runs no rounds, because it has no direct link to some member.
     pub(in crate::grain) is_withdrawn: bool,
@@ -110,7 +108,6 @@ impl Hosting {
         let mut kinds = self.kinds.clone();
         if !kinds.is_empty() {
             kinds.push(weight_marker(self.weight));
-            kinds.push(READS_SLICE_MARKERS);
         }
         kinds.extend(self.by_slice.iter().copied().map(slice_marker));
         kinds.extend(&self.storage_markers);
@@ -135,15 +132,12 @@ impl Hosting {
         });
     }
 
-    fn warn_if_ignored(&self, placements: &Placements) {
-        if self.weight != 1 && !placements.uses_markers() {
-            tracing::warn!("placement weights are ignored while a host runs akt 0.1.1 or earlier");
-        }
+    fn warn_if_not_grouped(&self, placements: &Placements) {
         for Grouping { kind, .. } in &self.groups {
             if !placements.is_grouped(kind.kind_id()) {
                 tracing::warn!(
                     kind = kind.text,
-                    "grains are not grouped until all hosts run akt 0.1.2 or later, and all hosts of this kind group it"
+                    "grains are not grouped until all hosts of this kind group it"
                 );
             }
         }
@@ -323,7 +317,8 @@ impl Coordinator {
                 tracing::warn!(node = %member.node, "merging with a separately founded cluster");
             }
         }
-        roster.handle_members(now, members.iter().map(|member| member.node).collect());
+        let nodes: Vec<_> = members.iter().map(|member| member.node).collect();
+        roster.handle_members(now, &nodes);
         let excluded = members.iter().filter(|member| !member.exclusion.is_none());
         roster.exclusions = excluded
             .map(|member| (member.node, member.exclusion.clone()))
@@ -339,14 +334,13 @@ impl Coordinator {
     /// Derives the view from the roster. Its history still has to be revised.
     fn next_view(&self, roster: &Roster, old: &View, is_closed: bool, now: Duration) -> View {
         let layout = roster.changed_layout(&old.layout);
-        let is_legacy = layout.as_ref().unwrap_or(&old.layout).is_legacy();
         let hosts = roster.hosts();
-        let is_shared = is_legacy || (hosts.len() > 1 && hosts.contains(&self.me));
+        let is_shared = hosts.len() > 1 && hosts.contains(&self.me);
         let peers = roster.participants().into_keys();
         let mut view = View {
             generation: self.fence.renew(is_shared && !is_closed),
             is_provisional: roster.is_provisional(now),
-            is_unordered: is_closed || is_legacy || roster.status == Status::Gone,
+            is_unordered: is_closed || roster.status == Status::Gone,
             is_withdrawn: roster.is_withdrawn(self.me),
             peers: peers.filter(|node| *node != self.me).collect(),
             contacts: roster.contacts().into(),
@@ -390,7 +384,7 @@ impl Coordinator {
         self.cluster.set_other_hosts(others.collect());
         self.hosting.warn_if_strict_elsewhere(placements);
         if matches!(roster.status, Status::Ready(_)) && roster.hosts().contains(&self.me) {
-            self.hosting.warn_if_ignored(placements);
+            self.hosting.warn_if_not_grouped(placements);
         }
     }
 
@@ -546,7 +540,7 @@ impl View {
         if old.is_unordered || has_readmitted {
             self.history = None;
         }
-        // There is no node to claim a grain from, or no protocol to do so with.
+        // There is no node to claim a grain from, or this node no longer makes claims.
         if (self.contacts.is_empty() && !self.is_withdrawn) || self.is_unordered {
             roster.commit();
             self.is_joined = true;
@@ -567,9 +561,6 @@ impl View {
 
 /// Lists the kinds that each participant accepts, for [`Cluster::owner`].
 fn hosted_kinds(roster: &Roster, layout: &Layout) -> Vec<(NodeId, Vec<KindId>)> {
-    if layout.is_legacy() {
-        return Vec::new();
-    }
     let hosts = layout.hosts();
     let participants = roster.participants().into_iter();
     let accepted = participants.map(|(node, status)| match status {

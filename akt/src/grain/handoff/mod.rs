@@ -44,8 +44,7 @@
 //!   holds for a node that has withdrawn, and for one that kills its grains and leaves because its
 //!   drain timed out.
 //! - Both sides of a partition activate grains. When they meet, one side discards its activations.
-//! - No claims are made while a node of version 0.1.0 is a member, or by a node that has left or
-//!   closed its grain service.
+//! - A node that has left or closed its grain service makes no claims.
 //!
 //! In these cases, the store still lets only one activation of a durable grain commit (see
 //! `persistence::entity`). A [`strict`] grain relies on a lease instead of this argument.

@@ -321,7 +321,6 @@ async fn probe(coordinator: &Coordinator, view: &View, node: NodeId) -> Outcome 
             (Status::Gone, Outcome::Differs, false)
         }
         Err(ControlError::NoService) => (Status::Absent, Outcome::Clean, false),
-        Err(ControlError::Unsupported) => (Status::Legacy, Outcome::Differs, false),
         Err(ControlError::Replaced) => (Status::Gone, Outcome::Differs, false),
         Ok(_) | Err(ControlError::Failed | ControlError::TooLarge) => return Outcome::Differs,
     };

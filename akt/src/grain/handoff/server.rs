@@ -42,17 +42,17 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
             }
             respond(call, &done_if(agrees));
         }
-        // Handled without a task, to keep its order with the sender's calls.
         #[cfg(feature = "persistence")]
         Request::Store => respond(call, &crate::grain::durable::describe_store(&service)),
         #[cfg(not(feature = "persistence"))]
         Request::Store => respond(call, &Response::Done),
+        // These two are handled without a task, to keep their order with the sender's calls.
         Request::Stop { kind, key, how } => {
-            if how != Request::DISCARD {
-                stop(&service, from, kind, &key, StopKind::from_code(how));
-            } else {
-                service.discard(kind, &key);
-            }
+            stop(&service, from, kind, &key, StopKind::from_code(how));
+            respond(call, &Response::Done);
+        }
+        Request::Discard { kind, key } => {
+            service.discard(kind, &key);
             respond(call, &Response::Done);
         }
     }

@@ -36,11 +36,6 @@ pub(in crate::grain) async fn follow_placement(service: Arc<Service>) {
     loop {
         let view = coordinator.snapshot();
         let has_moved = std::mem::replace(&mut epoch, view.epoch) != view.epoch;
-        if has_moved && view.layout.is_legacy() {
-            tracing::error!(
-                "strict grains and singletons are unavailable while a node of version 0.1.0 is a member"
-            );
-        }
         coordinator.sessions.release_moved(has_moved, |shard| {
             view.layout.owner_of_group(shard.kind, shard.number) == Some(coordinator.me)
         });

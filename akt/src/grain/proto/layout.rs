@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::cluster::{Exclusion, Hosts, Placement, Placements, reads_markers, reads_slice_markers};
+use crate::cluster::{Exclusion, Hosts, Placement, Placements};
 use crate::grain::proto::Status;
 use crate::remote::{NodeId, hash_of};
 use crate::wire::KindId;
@@ -16,8 +16,6 @@ pub(in crate::grain) struct Layout {
     /// Equal on two nodes if they know the same participants in the same states.
     pub(in crate::grain) digest: u64,
     pub(in crate::grain) placements: Arc<Placements>,
-    /// The placement of every kind while a legacy node is a member.
-    legacy: Option<Placement>,
     /// The stateless worker kinds that this node serves itself.
     pub(in crate::grain) local: BTreeMap<KindId, NodeId>,
 }
@@ -48,17 +46,9 @@ impl Layout {
                 nodes.retain(can_serve);
             }
         }
-        // Equal digests must mean equal owners on every node that can have an activation. So this
-        // depends only on the participants' kinds, and a host that is draining still counts.
-        let mut kinds = participants.values().filter_map(|status| status.kinds());
-        let mut placements = Placements::new(&hosts, kinds.clone().all(reads_markers));
-        if kinds.all(reads_slice_markers) {
-            placements.apply_slice_markers(&hosts);
-        }
         Self {
             digest: Self::digest_of(participants, exclusions),
-            placements: Arc::new(placements),
-            legacy: None,
+            placements: Arc::new(Placements::new(&hosts)),
             local: BTreeMap::new(),
         }
     }
@@ -68,24 +58,17 @@ impl Layout {
         participants: &BTreeMap<NodeId, &Status>,
         exclusions: &BTreeMap<NodeId, Exclusion>,
     ) -> u64 {
-        // An incarnation's durable kinds never change either. Without exclusions, this is the digest
-        // of version 0.1.1.
-        digest(participants.iter().map(|(node, status)| {
+        // Equal digests must mean equal owners. An incarnation's kinds and markers never change, so
+        // its ID stands for them.
+        let mut bytes = Vec::new();
+        for (node, status) in participants {
             let is_ready = matches!(status, Status::Ready(_));
             let exclusion = exclusions.get(node);
             let lacks_store = exclusion.is_some_and(|it| it.without_store.is_some());
-            (*node, u8::from(is_ready) | if lacks_store { 4 } else { 0 })
-        }))
-    }
-
-    /// Places every kind on every member, as version 0.1.0 does.
-    pub(super) fn legacy(members: &[NodeId], me: NodeId) -> Self {
-        Self {
-            digest: digest(members.iter().map(|node| (*node, 2))),
-            placements: Arc::default(),
-            local: BTreeMap::new(),
-            legacy: Some(Placement::new(members.iter().copied(), me)),
+            bytes.extend(Placement::seed(*node).to_le_bytes());
+            bytes.extend([u8::from(is_ready), u8::from(lacks_store)]);
         }
+        xxh3_64(&bytes)
     }
 
     /// Lists the hosts of each kind.
@@ -95,22 +78,14 @@ impl Layout {
 
     /// Returns every node that can own a grain.
     pub(in crate::grain) fn nodes(&self) -> BTreeSet<NodeId> {
-        match &self.legacy {
-            Some(placement) => placement.nodes().collect(),
-            None => self.hosts().into_values().flatten().collect(),
-        }
+        self.hosts().into_values().flatten().collect()
     }
 
     pub(in crate::grain) fn hosts_of(&self, kind: KindId) -> impl Iterator<Item = NodeId> {
-        self.legacy
-            .as_ref()
-            .or(self.placements.of(kind))
+        self.placements
+            .of(kind)
             .into_iter()
             .flat_map(Placement::nodes)
-    }
-
-    pub(in crate::grain) fn is_legacy(&self) -> bool {
-        self.legacy.is_some()
     }
 
     /// Returns `None` if no node hosts the kind.
@@ -133,10 +108,7 @@ impl Layout {
         if let Some(me) = self.local.get(&kind) {
             return Some(*me);
         }
-        match &self.legacy {
-            Some(placement) => Some(placement.owner(hash)),
-            None => self.placements.owner_of_group(kind, hash),
-        }
+        self.placements.owner_of_group(kind, hash)
     }
 
     /// Returns the hosts in the order in which they would own a grain. The next owner of a slice
@@ -149,25 +121,7 @@ impl Layout {
             let others = self.hosts_of(kind).filter(|host| Some(*host) != owner);
             return owner.into_iter().chain(others).collect();
         }
-        let candidates = self.candidates(kind, hash);
+        let candidates = self.placements.candidates(kind, hash);
         candidates.map_or_else(Vec::new, |(placement, hash)| placement.ranking(hash))
     }
-
-    #[cfg(feature = "admin")]
-    fn candidates(&self, kind: KindId, hash: u64) -> Option<(&Placement, u64)> {
-        match &self.legacy {
-            Some(placement) => Some((placement, hash)),
-            None => self.placements.candidates(kind, hash),
-        }
-    }
-}
-
-/// An incarnation's kinds never change, so its ID and state identify them.
-fn digest(states: impl Iterator<Item = (NodeId, u8)>) -> u64 {
-    let mut bytes = Vec::new();
-    for (node, state) in states {
-        bytes.extend(Placement::seed(node).to_le_bytes());
-        bytes.push(state);
-    }
-    xxh3_64(&bytes)
 }

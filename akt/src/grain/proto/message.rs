@@ -1,6 +1,6 @@
 //! Messages between the grain services of two nodes.
 //!
-//! Their rkyv layout is part of the wire protocol. A change needs a new handshake feature bit.
+//! Their rkyv layout is part of the wire protocol, so a change needs a new protocol version.
 
 use std::net::SocketAddr;
 
@@ -13,8 +13,6 @@ use crate::wire::KindId;
 /// The state of a node's grain service. It only moves down this list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Archive, Serialize, Deserialize)]
 pub(in crate::grain) enum Status {
-    /// The node does not support this protocol, and expects to host every kind.
-    Legacy,
     /// The service has not started.
     Absent,
     /// The node hosts these kinds.
@@ -30,7 +28,7 @@ impl Status {
     pub(in crate::grain) fn kinds(&self) -> Option<&[KindId]> {
         match self {
             Self::Ready(kinds) | Self::Draining(kinds) => Some(kinds),
-            Self::Legacy | Self::Absent | Self::Gone => None,
+            Self::Absent | Self::Gone => None,
         }
     }
 }
@@ -56,20 +54,16 @@ pub(in crate::grain) enum Request {
         key: Vec<u8>,
         state: Vec<u8>,
     },
-    /// Deactivates a grain. `how` is the code of a `StopKind`, or [`Request::DISCARD`].
+    /// Deactivates a grain. `how` is the code of a `StopKind`.
     Stop {
         kind: KindId,
         key: Vec<u8>,
         how: u32,
     },
+    /// Stops an activation whose state is outdated, without its stop hook.
+    Discard { kind: KindId, key: Vec<u8> },
     /// Asks which store the node uses. `Done` means that it hosts no durable kind.
     Store,
-}
-
-impl Request {
-    /// Stops an activation whose state is outdated, without its stop hook. Versions up to 0.1.1 read
-    /// it as an ordinary stop.
-    pub(in crate::grain) const DISCARD: u32 = 4;
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]

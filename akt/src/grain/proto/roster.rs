@@ -60,7 +60,6 @@ pub(in crate::grain) struct Roster {
     /// This node has discarded its activations and has not served since.
     pub(in crate::grain) is_discarded: bool,
     down_after: Duration,
-    members: Vec<NodeId>,
     peers: BTreeMap<NodeId, Peer>,
     /// The members that have stopped hosting something, possibly including this node.
     pub(in crate::grain) exclusions: BTreeMap<NodeId, Exclusion>,
@@ -85,7 +84,6 @@ impl Roster {
             status: Status::Ready(kinds),
             is_discarded: false,
             down_after,
-            members: Vec::new(),
             peers: BTreeMap::new(),
             exclusions: BTreeMap::new(),
             has_contest_ended: false,
@@ -94,8 +92,8 @@ impl Roster {
     }
 
     /// Takes in the live members, sorted by ID, and expires direct contacts.
-    pub(in crate::grain) fn handle_members(&mut self, now: Duration, members: Vec<NodeId>) {
-        for node in &members {
+    pub(in crate::grain) fn handle_members(&mut self, now: Duration, members: &[NodeId]) {
+        for node in members {
             if *node != self.me {
                 self.peer(now, *node).is_member = true;
             }
@@ -115,7 +113,6 @@ impl Roster {
                 self.peers.remove(&oldest);
             }
         }
-        self.members = members;
     }
 
     /// Records a member of a cluster that was founded separately. Both clusters have served the same
@@ -278,7 +275,6 @@ impl Roster {
     pub(in crate::grain) fn contacts(&self) -> Vec<NodeId> {
         self.present()
             .filter(|_| !self.is_withdrawn(self.me))
-            .filter(|(_, peer)| peer.status != Some(Status::Legacy))
             .map(|(node, _)| node)
             .collect()
     }
@@ -292,27 +288,15 @@ impl Roster {
         })
     }
 
-    fn has_legacy_member(&self) -> bool {
-        self.present()
-            .any(|(_, peer)| peer.status == Some(Status::Legacy))
-    }
-
     /// Returns the layout, unless it still has the digest of `old`.
     pub(in crate::grain) fn changed_layout(&self, old: &Layout) -> Option<Layout> {
         // This runs several times a second, and the digest is much cheaper than the placements.
-        let digest = || Layout::digest_of(&self.participants(), &self.exclusions);
-        if !self.has_legacy_member() && digest() == old.digest {
-            return None;
-        }
-        Some(self.layout()).filter(|layout| layout.digest != old.digest)
+        let digest = Layout::digest_of(&self.participants(), &self.exclusions);
+        (digest != old.digest).then(|| self.layout())
     }
 
     pub(in crate::grain) fn layout(&self) -> Layout {
-        if self.has_legacy_member() {
-            Layout::legacy(&self.members, self.me)
-        } else {
-            Layout::new(&self.participants(), &self.exclusions)
-        }
+        Layout::new(&self.participants(), &self.exclusions)
     }
 
     fn present(&self) -> impl Iterator<Item = (NodeId, &Peer)> {

@@ -7,8 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Request, Response, Roster, Status};
 use crate::cluster::{
-    Placement, Placements, READS_SLICE_MARKERS, group_marker, shard_of, slice_marker, strict_kind,
-    weight_marker,
+    Placements, group_marker, shard_of, slice_marker, strict_kind, weight_marker,
 };
 use crate::remote::{NodeId, hash_of};
 use crate::wire::{KeyField, KindId};
@@ -30,7 +29,7 @@ fn nodes(ports: &[u16]) -> Vec<NodeId> {
 
 fn roster(me: u16, members: &[u16]) -> Roster {
     let mut roster = Roster::new(node(me), vec![KIND], DOWN_AFTER);
-    roster.handle_members(NOW, nodes(members));
+    roster.handle_members(NOW, &nodes(members));
     for port in members.iter().filter(|port| **port != me) {
         roster.handle_status(NOW, node(*port), Status::Ready(vec![KIND]));
     }
@@ -47,79 +46,32 @@ fn owners(roster: &Roster) -> Vec<u16> {
 #[test]
 fn only_ready_hosts_own_a_kind() {
     let mut roster = roster(1, &[1, 2, 3]);
-    roster.handle_members(NOW, nodes(&[1, 2, 3, 4, 5, 6]));
+    roster.handle_members(NOW, &nodes(&[1, 2, 3, 4, 5, 6]));
     roster.handle_status(NOW, node(3), Status::Draining(vec![KIND]));
     roster.handle_status(NOW, node(4), Status::Ready(vec![KindId(8)]));
     roster.handle_status(NOW, node(5), Status::Absent);
     assert_eq!(owners(&roster), [1, 2]);
-    roster.handle_status(NOW, node(6), Status::Legacy);
-    assert_eq!(owners(&roster), [1, 2, 3, 4, 5, 6]);
-}
-
-#[test]
-fn markers_apply_only_without_an_older_host() {
-    let marked = |weight| {
-        vec![
-            KIND,
-            weight_marker(weight),
-            group_marker(KIND, KeyField::Fixed(1)),
-        ]
-    };
-    let mut roster = Roster::new(node(1), marked(1), DOWN_AFTER);
-    roster.handle_members(NOW, nodes(&[1, 2, 3, 4]));
-    roster.handle_status(NOW, node(2), Status::Ready(marked(50)));
-    roster.handle_status(NOW, node(4), Status::Ready(Vec::new()));
-    let is_unmarked = |roster: &Roster| {
-        let layout = roster.layout();
-        let plain = Placement::new(nodes(&[1, 2]), node(1));
-        let expected = |key: &[u8]| Some(plain.owner(hash_of(KIND, key)));
-        (0..=255).all(|key| layout.owner(KIND, &[0, key]) == expected(&[0, key]))
-    };
-    // The older host has another kind, and counts until it is gone.
-    for status in [
-        Status::Ready(vec![KindId(8)]),
-        Status::Draining(vec![KindId(8)]),
-    ] {
-        roster.handle_status(NOW, node(3), status);
-        assert!(is_unmarked(&roster));
-    }
-    let digest = roster.layout().digest;
-    roster.handle_status(NOW, node(3), Status::Gone);
-    assert!(!is_unmarked(&roster));
-    assert_ne!(roster.layout().digest, digest);
 }
 
 /// Returns a roster of three members, in which two host the kind by slice and announce `extra`.
 fn roster_by_slice(extra: KindId) -> Roster {
-    let kinds = vec![
-        KIND,
-        weight_marker(1),
-        READS_SLICE_MARKERS,
-        slice_marker(KIND),
-        extra,
-    ];
+    let kinds = vec![KIND, weight_marker(1), slice_marker(KIND), extra];
     let mut roster = Roster::new(node(1), kinds.clone(), DOWN_AFTER);
-    roster.handle_members(NOW, nodes(&[1, 2, 3]));
+    roster.handle_members(NOW, &nodes(&[1, 2, 3]));
     roster.handle_status(NOW, node(2), Status::Ready(kinds));
     roster
 }
 
 #[test]
-fn slices_apply_only_without_an_older_host() {
-    let is_by_slice_on_clients = |roster: &Roster| {
-        let hosts = roster.layout().hosts();
-        let mut placements = Placements::new(&hosts, true);
-        placements.apply_slice_markers(&hosts);
-        placements.is_by_slice(KIND)
-    };
+fn slices_apply_only_if_all_hosts_of_the_kind_ask() {
+    let is_by_slice_on_clients =
+        |roster: &Roster| Placements::new(&roster.layout().hosts()).is_by_slice(KIND);
     let mut roster = roster_by_slice(KindId(9));
-    let older = vec![KindId(8), weight_marker(1)];
-    roster.handle_status(NOW, node(3), Status::Ready(older.clone()));
+    let by_key = vec![KIND, weight_marker(1)];
+    roster.handle_status(NOW, node(3), Status::Ready(by_key.clone()));
     assert!(!roster.layout().placements.is_by_slice(KIND));
     assert!(!is_by_slice_on_clients(&roster));
-    roster.handle_status(NOW, node(3), Status::Draining(older));
-    assert!(!roster.layout().placements.is_by_slice(KIND));
-    roster.handle_status(NOW, node(3), Status::Gone);
+    roster.handle_status(NOW, node(3), Status::Draining(by_key));
     assert!(roster.layout().placements.is_by_slice(KIND));
     assert!(is_by_slice_on_clients(&roster));
 }
@@ -161,15 +113,15 @@ fn contact_expires_unless_gossip_confirms_it() {
         roster.handle_status(NOW, node(port), Status::Ready(vec![KIND]));
     }
     assert_eq!(owners(&roster), [1, 2, 3]);
-    roster.handle_members(DOWN_AFTER, nodes(&[1, 2]));
+    roster.handle_members(DOWN_AFTER, &nodes(&[1, 2]));
     assert_eq!(owners(&roster), [1, 2]);
 }
 
 #[test]
 fn returning_node_owns_nothing_until_readmitted() {
     let mut roster = roster(1, &[1, 2]);
-    roster.handle_members(NOW, nodes(&[1]));
-    roster.handle_members(NOW, nodes(&[1, 2]));
+    roster.handle_members(NOW, &nodes(&[1]));
+    roster.handle_members(NOW, &nodes(&[1, 2]));
     assert_eq!(owners(&roster), [1]);
     assert!(
         !roster.was_replaced(node(2)),
@@ -224,6 +176,7 @@ fn wire_format_is_stable() {
             key: key(),
             how: 2,
         },
+        Request::Discard { kind, key: key() },
     ];
     let probed = Response::Probed {
         status: Status::Gone,
@@ -241,5 +194,5 @@ fn wire_format_is_stable() {
     for response in [probed, Response::Done, Response::Retry] {
         all.extend_from_slice(&response.encode());
     }
-    assert_eq!(xxh3_64(&all), 14_647_667_572_055_022_036);
+    assert_eq!(xxh3_64(&all), 14_673_100_475_947_221_574);
 }

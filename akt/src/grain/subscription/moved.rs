@@ -36,7 +36,7 @@ const RETRY: Backoff = Backoff::exponential(Duration::from_millis(100), Duration
 /// With [`RETRY`], the attempts take about an hour.
 const MAX_ATTEMPTS: u32 = 128;
 
-/// Activates a grain without calling it. Versions up to 0.1.1 refuse it.
+/// Activates a grain without calling it.
 #[derive(Serialize, Deserialize)]
 struct Activate {
     kind: KindId,
