@@ -52,7 +52,7 @@ async fn has_successor(state: &Arc<State>) -> bool {
         match reply {
             Ok(Value::Bool(true)) => return true,
             // Such a member cannot be drained through the API.
-            Err(Missing::Disabled | Missing::Legacy) => return true,
+            Err(Missing::Disabled) => return true,
             _ => {}
         }
     }

@@ -29,8 +29,7 @@ struct Found {
     hosts: Vec<NodeId>,
     shard: Option<u64>,
     is_stateless: bool,
-    /// Members up to 0.1.2 omit it. If it is set, only the first of `hosts` is in order.
-    #[serde(default)]
+    /// If this is set, only the first of `hosts` is in order.
     is_by_slice: bool,
     activation: Option<Value>,
 }
@@ -143,16 +142,23 @@ pub(super) async fn explain(state: &Arc<State>, kind: String, key: String) -> Ap
 
 #[cfg(test)]
 mod tests {
-    use super::{Found, NodeId, json};
+    use super::{Found, NodeId};
 
     #[test]
-    fn reason_names_the_slice_only_if_the_member_reports_it() {
-        let older = json!({ "path": "a", "hosts": [], "is_stateless": false });
-        let mut found: Found = serde_json::from_value(older).unwrap();
-        found.owner = Some(NodeId {
+    fn reason_names_the_slice_only_if_the_kind_is_placed_by_slice() {
+        let owner = NodeId {
             addr: ([127, 0, 0, 1], 1).into(),
             incarnation: 1,
-        });
+        };
+        let mut found = Found {
+            path: "a".to_owned(),
+            owner: Some(owner),
+            hosts: vec![owner],
+            shard: None,
+            is_stateless: false,
+            is_by_slice: false,
+            activation: None,
+        };
         assert!(found.reason().contains("rendezvous"));
         found.is_by_slice = true;
         for shard in [None, Some(7)] {

@@ -17,8 +17,6 @@ pub(super) enum Missing {
     Unreachable(String),
     /// It runs no admin service.
     Disabled,
-    /// It runs version 0.1.0.
-    Legacy,
     Failed(ApiError),
 }
 
@@ -27,7 +25,6 @@ impl Missing {
         match self {
             Self::Unreachable(_) => "unreachable",
             Self::Disabled => "disabled",
-            Self::Legacy => "legacy",
             Self::Failed(_) => "failed",
         }
     }
@@ -36,7 +33,6 @@ impl Missing {
         match self {
             Self::Unreachable(why) => format!("unreachable: {why}"),
             Self::Disabled => "admin is not enabled on this node".into(),
-            Self::Legacy => "runs akt 0.1.0, which has no admin service".into(),
             Self::Failed(error) => error.message.clone(),
         }
     }
@@ -63,9 +59,6 @@ pub(super) async fn ask(
             .await
             .map_err(Missing::Failed);
     };
-    if member.voter_id().is_none() {
-        return Err(Missing::Legacy);
-    }
     // A suspected member has probably crashed, and would delay every page.
     let timeout = match member.status {
         MemberStatus::Up => limits::ADMIN_QUERY_TIMEOUT,

@@ -43,7 +43,7 @@ pub(super) fn local_rows(state: &State) -> Value {
     rows.into()
 }
 
-/// Returns the rows of all members. Those before version 0.1.5 have none.
+/// Returns the rows of all members.
 #[cfg(feature = "persistence")]
 pub(super) async fn rows(state: &Arc<State>) -> Vec<Value> {
     let members = peers::members(state).unwrap_or_default();

@@ -8,7 +8,6 @@ use crate::admin::state::State;
 use crate::grain::Grains;
 use crate::persistence::StoreErrorKind;
 use crate::persistence::data::{DataError, StoredEntity, StoredKind};
-use crate::wire::json::unhex;
 
 impl From<DataError> for ApiError {
     fn from(error: DataError) -> Self {
@@ -35,7 +34,7 @@ pub(super) fn grains(state: &State) -> ApiResult<&Grains> {
 
 pub(super) fn cursor_bytes(text: &str) -> ApiResult<Bytes> {
     let invalid = || ApiError::invalid("the cursor is invalid");
-    unhex(text).map(Bytes::from).ok_or_else(invalid)
+    hex::decode(text).ok().map(Bytes::from).ok_or_else(invalid)
 }
 
 pub(super) fn find_kind(state: &State, name: &str) -> ApiResult<StoredKind> {
@@ -60,7 +59,7 @@ pub(super) fn find_entity(
     let stored = find_kind(state, kind)?;
     let (text, bytes) = match (key, key_hex) {
         (Some(text), None) => (text, stored.types.parse_key(text)),
-        (None, Some(text)) => (text, unhex(text).map(Bytes::from)),
+        (None, Some(text)) => (text, hex::decode(text).ok().map(Bytes::from)),
         _ => return Err(ApiError::invalid("give either `key` or `key_hex`")),
     };
     let bytes = bytes.filter(|bytes| bytes.len() <= crate::base::limits::GRAIN_KEY_BYTES);

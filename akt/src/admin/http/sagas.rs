@@ -22,7 +22,6 @@ use crate::persistence::journal::unix_millis;
 use crate::saga::{
     self, BulkOutcome, Command, ErasedKind, Registry, SagaFilter, SagaStatus, SagaSummary, Sagas,
 };
-use crate::wire::json::hex;
 
 /// The number of sagas that are listed per kind. Each is activated to read its status.
 const LISTED: usize = 100;
@@ -112,7 +111,7 @@ async fn list(
     Ok(Json(json!({
         "columns": COLUMNS,
         "rows": Vec::from_iter(page.items.iter().map(row)),
-        "next": page.next.map(|cursor| hex(&cursor)),
+        "next": page.next.map(hex::encode),
     })))
 }
 
@@ -143,7 +142,7 @@ async fn act_on_page(
     let change = task::spawn_on(state.system.runtime(), async move {
         let mut outcome = BulkOutcome::default();
         let next = sagas.apply_to_page(command, filter, cursor, &mut outcome);
-        let next = next.await.map(|next| next.map(|cursor| hex(&cursor)));
+        let next = next.await.map(|next| next.map(hex::encode));
         tracing::warn!(
             ?sagas,
             ?filter,

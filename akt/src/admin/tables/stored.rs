@@ -175,8 +175,7 @@ fn problem(topic: &str, status: &str, subject: &str, problem: &str) -> Value {
 }
 
 async fn misconfigurations(state: &Arc<State>) -> Vec<Value> {
-    let mut members = peers::members(state).unwrap_or_default();
-    members.retain(|member| member.is_at_least_0_1_3);
+    let members = peers::members(state).unwrap_or_default();
     let (reports, _) = peers::gather(state, &members, &Query::Misconfigurations).await;
     // Several members can report the same subject.
     let mut merged = BTreeMap::<String, String>::new();

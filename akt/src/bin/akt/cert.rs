@@ -52,12 +52,7 @@ pub(crate) fn run(command: &CertCommand, output: Output) -> Result {
 /// differ during a rotation.
 fn authority(key: &KeyPair) -> CertificateParams {
     let id = ring::digest::digest(&ring::digest::SHA256, key.public_key_raw());
-    let id: String = id
-        .as_ref()
-        .iter()
-        .take(8)
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
+    let id = hex::encode(&id.as_ref()[..8]);
     let mut params = CertificateParams::default();
     params
         .distinguished_name

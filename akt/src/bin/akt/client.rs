@@ -5,7 +5,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use akt::base::limits;
 use http_body_util::{BodyExt, Limited};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, StatusCode, Uri};
@@ -18,6 +17,8 @@ use serde_json::Value;
 use crate::error::{Error, Result};
 
 const READ_TIMEOUT: Duration = Duration::from_secs(15);
+/// The time after which the admin server ends a request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const RESPONSE_BYTES: usize = 64 << 20;
 
 pub(crate) struct Client {
@@ -107,20 +108,15 @@ impl Client {
         let timeout = match self.role {
             Role::Admin => READ_TIMEOUT,
             // Counting or checking a large store takes longer.
-            Role::Data => limits::ADMIN_REQUEST_TIMEOUT,
+            Role::Data => REQUEST_TIMEOUT,
         };
         self.send(Method::GET, &target, String::new(), timeout)
             .await
     }
 
     pub(crate) async fn post(&self, path: &str, body: &Value) -> Result<Value> {
-        self.send(
-            Method::POST,
-            path,
-            body.to_string(),
-            limits::ADMIN_REQUEST_TIMEOUT,
-        )
-        .await
+        self.send(Method::POST, path, body.to_string(), REQUEST_TIMEOUT)
+            .await
     }
 
     async fn send(

@@ -329,8 +329,7 @@ mod offline {
 
     fn print_check(report: &CheckReport, output: Output) -> Result {
         let rows = report.damaged.iter().map(|damaged| {
-            let digits = damaged.entity.key.iter().map(|byte| format!("{byte:02x}"));
-            let key_hex = digits.collect::<Vec<_>>().concat();
+            let key_hex = hex::encode(&damaged.entity.key);
             json!({
                 "kind": &*damaged.entity.kind,
                 "key": format!("--hex {key_hex}"),

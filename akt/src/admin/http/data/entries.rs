@@ -9,7 +9,6 @@ use crate::admin::http::lookup::{cursor_bytes, find_entity};
 use crate::admin::rows::{Column, Format};
 use crate::admin::state::Shared;
 use crate::persistence::data::EntryQuery;
-use crate::wire::json::hex;
 
 #[derive(Deserialize)]
 pub(super) struct CollectionQuery {
@@ -55,6 +54,6 @@ pub(super) async fn list(state: Shared, query: Params<CollectionQuery>) -> Reply
     Ok(Json(json!({
         "columns": columns,
         "rows": Vec::from_iter(rows),
-        "next": page.next.map(|key| hex(&key)),
+        "next": page.next.map(hex::encode),
     })))
 }

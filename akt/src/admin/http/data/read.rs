@@ -21,7 +21,7 @@ use crate::persistence::data::tasks::TaskState;
 use crate::persistence::data::{CallId, StoredEntity, WaitingCall};
 use crate::persistence::journal::unix_millis;
 use crate::persistence::store::{EntityId, RecordId};
-use crate::wire::json::{Converter, hex};
+use crate::wire::json::Converter;
 
 /// A request that filters or checks rows returns a cursor after this long.
 const SCAN_TIME: Duration = Duration::from_millis(500);
@@ -129,7 +129,7 @@ pub(super) fn page_rows(limit: Option<usize>) -> usize {
 fn with_key(entity: &StoredEntity, mut row: Value) -> Value {
     if let Some(fields) = row.as_object_mut() {
         fields.insert("key".into(), entity.key_text().into());
-        fields.insert("key_hex".into(), hex(entity.key()).into());
+        fields.insert("key_hex".into(), hex::encode(entity.key()).into());
     }
     row
 }
@@ -190,7 +190,7 @@ pub(super) async fn keys(state: Shared, query: Params<KindQuery>) -> Reply {
     Ok(Json(json!({
         "columns": KEY_COLUMNS,
         "rows": Vec::from_iter(rows),
-        "next": next.map(|key| hex(key)),
+        "next": next.map(hex::encode),
     })))
 }
 
@@ -354,7 +354,13 @@ async fn call_page(
         }
         next = page.next;
     }
-    let next = next.map(|last| format!("{}.{}", hex(&last.entity.key), hex(&last.name)));
+    let next = next.map(|last| {
+        format!(
+            "{}.{}",
+            hex::encode(&last.entity.key),
+            hex::encode(&last.name)
+        )
+    });
     Ok(Json(
         json!({ "columns": columns, "rows": rows, "next": next }),
     ))
@@ -382,6 +388,6 @@ pub(super) async fn check(state: Shared, query: Params<KindQuery>) -> Reply {
         "columns": PROBLEM_COLUMNS,
         "rows": rows,
         "checked": checked,
-        "next": next.map(|key| hex(&key)),
+        "next": next.map(hex::encode),
     })))
 }

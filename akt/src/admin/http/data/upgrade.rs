@@ -9,7 +9,6 @@ use super::read::{Params, Reply};
 use crate::admin::http::lookup::{cursor_bytes, find_kind};
 use crate::admin::state::Shared;
 use crate::grain::durable::upgrade::{Command, Cursor, Pass};
-use crate::wire::json::hex;
 
 type Body = Result<Json<Request>, JsonRejection>;
 
@@ -59,6 +58,6 @@ async fn run_batch(state: Shared, request: Request, command: Command) -> Reply {
         "grains": report.grains,
         "failures": report.failures,
         "first_failure": report.first_failure,
-        "next": next.map(|it| format!("{}-{}", hex(&it.key), hex(&it.entry))),
+        "next": next.map(|it| format!("{}-{}", hex::encode(&it.key), hex::encode(&it.entry))),
     })))
 }
