@@ -10,11 +10,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use akt::actor::SendFault;
-use akt::cluster::Cluster;
 use akt::grain::{Grains, GrainsBuilder, GrainsError};
+use akt::node::NodeError;
 use akt::prelude::*;
-use akt_tests::nodes::PATIENCE;
-use akt_tests::support::{Wait, one_thread, pass, soon, until, virtual_time};
+use akt_tests::nodes::{PATIENCE, alone};
+use akt_tests::support::until;
 
 #[grain(key = u64, name = "it.Notebook")]
 #[derive(Default)]
@@ -212,17 +212,17 @@ fn notebooks(grains: GrainsBuilder) -> GrainsBuilder {
     grains.register::<Notebook>()
 }
 
-pub(crate) fn single_node(register: fn(GrainsBuilder) -> GrainsBuilder) -> (ActorSystem, Grains) {
-    let system = ActorSystem::new("solo").expect("a system starts");
-    let grains = register(Grains::builder(&Cluster::single_node(&system)))
-        .start()
-        .expect("grains start");
-    (system, grains)
+pub(crate) async fn single_node(
+    register: fn(GrainsBuilder) -> GrainsBuilder,
+) -> (ActorSystem, Grains) {
+    let node = alone("solo").grains(register);
+    let node = node.start().await.expect("the node starts");
+    (node.system().clone(), node.grains().clone())
 }
 
 #[tokio::test]
 async fn grain_activates_on_call_and_keeps_state() {
-    let (system, grains) = single_node(notebooks);
+    let (system, grains) = single_node(notebooks).await;
     assert_eq!(grains.count(), 0);
     let notebook = system.grain::<Notebook>(7);
     assert_eq!(grains.count(), 0, "a reference activates nothing");
@@ -239,7 +239,7 @@ async fn grain_activates_on_call_and_keeps_state() {
 
 #[tokio::test]
 async fn delayed_call_activates_grain() {
-    let (system, grains) = single_node(notebooks);
+    let (system, grains) = single_node(notebooks).await;
     let notebook = system.grain::<Notebook>(7);
     notebook.note(1).after(Duration::from_millis(5)).unwrap();
     assert_eq!(grains.count(), 0);
@@ -249,7 +249,7 @@ async fn delayed_call_activates_grain() {
 
 #[tokio::test]
 async fn grains_call_each_other() {
-    let (system, _grains) = single_node(notebooks);
+    let (system, _grains) = single_node(notebooks).await;
     assert_eq!(system.grain::<Notebook>(1).dictate(2, 5).await, Ok(1));
     assert_eq!(system.grain::<Notebook>(2).notes().await, Ok(vec![5]));
 }
@@ -260,19 +260,18 @@ async fn calls_without_service_or_kind_report_error() {
     let error = system.grain::<Notebook>(1).notes().await.unwrap_err();
     assert_eq!(error, AskError::NotSent(SendFault::NoGrains));
     assert!(error.not_delivered());
-    let _grains = Grains::builder(&Cluster::single_node(&system))
-        .start()
-        .unwrap();
+
+    let (system, _grains) = single_node(|grains| grains).await;
     let error = system.grain::<Notebook>(1).notes().await.unwrap_err();
     assert_eq!(error, AskError::NotSent(SendFault::NoSuchGrainKind));
-    let twice = Grains::builder(&Cluster::single_node(&system))
-        .start()
-        .unwrap_err();
-    assert_eq!(twice, GrainsError::AlreadyRunning);
-    let other = ActorSystem::new("other").unwrap();
-    let twice = notebooks(notebooks(Grains::builder(&Cluster::single_node(&other))))
-        .start()
-        .unwrap_err();
+}
+
+#[tokio::test]
+async fn kind_that_is_registered_twice_fails_the_start() {
+    let node = alone("twice").grain::<Notebook>().grain::<Notebook>();
+    let Err(NodeError::Grains(twice)) = node.start().await else {
+        panic!("the grain service must refuse to start");
+    };
     assert_eq!(
         twice,
         GrainsError::DuplicateKind {
@@ -283,7 +282,7 @@ async fn calls_without_service_or_kind_report_error() {
 
 #[tokio::test]
 async fn a_key_that_is_too_long_fails_the_call() {
-    let (system, _grains) = single_node(|grains| grains.register::<Napper>());
+    let (system, _grains) = single_node(|grains| grains.register::<Napper>()).await;
     let error = system
         .grain::<Napper>("x".repeat(5000))
         .call()
@@ -297,7 +296,7 @@ async fn a_key_that_is_too_long_fails_the_call() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn racing_first_calls_make_one_activation() {
-    let (system, grains) = single_node(notebooks);
+    let (system, grains) = single_node(notebooks).await;
     for key in 0..200 {
         let calls: Vec<_> = (0..8)
             .map(|_| {
@@ -316,7 +315,7 @@ async fn racing_first_calls_make_one_activation() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_callers_order_is_kept() {
-    let (system, _grains) = single_node(notebooks);
+    let (system, _grains) = single_node(notebooks).await;
     let callers: Vec<_> = (0..4_u32)
         .map(|caller| {
             let notebook = system.grain::<Notebook>(1);
@@ -341,7 +340,7 @@ async fn each_callers_order_is_kept() {
 
 #[tokio::test(start_paused = true)]
 async fn idle_grain_is_passivated_and_reactivated_with_fresh_state() {
-    let (system, grains) = single_node(|grains| grains.register::<Napper>());
+    let (system, grains) = single_node(|grains| grains.register::<Napper>()).await;
     let napper = system.grain::<Napper>("a".to_owned());
     assert_eq!(napper.call().await, Ok(1));
     for call in 2..10 {
@@ -354,30 +353,9 @@ async fn idle_grain_is_passivated_and_reactivated_with_fresh_state() {
     assert_eq!(grains.count(), 1);
 }
 
-#[test]
-fn grains_passivate_after_their_starting_runtime_is_gone() {
-    let runtime = virtual_time();
-    let system = runtime.wait(async { ActorSystem::new("solo").unwrap() });
-    let start = async || {
-        Grains::builder(&Cluster::single_node(&system))
-            .register::<Napper>()
-            .start()
-    };
-    let grains = one_thread().wait(start()).unwrap();
-    runtime.wait(async {
-        assert_eq!(system.grain::<Napper>("a".to_owned()).call().await, Ok(1));
-        let left = async {
-            while grains.count() > 0 {
-                pass(Duration::from_millis(10)).await;
-            }
-        };
-        soon(left).await;
-    });
-}
-
 #[tokio::test(start_paused = true)]
 async fn a_grain_in_the_middle_of_a_handler_is_not_idle() {
-    let (system, grains) = single_node(|grains| grains.register::<Napper>());
+    let (system, grains) = single_node(|grains| grains.register::<Napper>()).await;
     let napper = system.grain::<Napper>("b".to_owned());
     assert_eq!(napper.call().await, Ok(1));
     assert_eq!(napper.wait(1000).await, Ok(1));
@@ -387,7 +365,7 @@ async fn a_grain_in_the_middle_of_a_handler_is_not_idle() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn passivation_loses_no_message() {
-    let (system, grains) = single_node(|grains| grains.register::<Fleeting>());
+    let (system, grains) = single_node(|grains| grains.register::<Fleeting>()).await;
     let activations = || ACTIVATIONS.load(Ordering::Relaxed);
     let callers: Vec<_> = (0..4_u64)
         .map(|caller| {
@@ -441,7 +419,7 @@ async fn passivation_loses_no_message() {
 
 #[tokio::test]
 async fn stopping_grain_hands_backlog_to_next_activation() {
-    let (system, _grains) = single_node(notebooks);
+    let (system, _grains) = single_node(notebooks).await;
     let notebook = system.grain::<Notebook>(3);
     for round in 0..50 {
         let (_, _, activation) = notebook.place().await.unwrap();
@@ -456,7 +434,7 @@ async fn stopping_grain_hands_backlog_to_next_activation() {
 
 #[tokio::test]
 async fn failed_start_fails_calls_and_next_call_retries() {
-    let (system, grains) = single_node(|grains| grains.register::<Stubborn>());
+    let (system, grains) = single_node(|grains| grains.register::<Stubborn>()).await;
     let stubborn = system.grain::<Stubborn>(1);
     for _ in 0..3 {
         let error = stubborn.answer().await.unwrap_err();
@@ -483,7 +461,7 @@ async fn failed_start_fails_calls_and_next_call_retries() {
 
 #[tokio::test]
 async fn stop_in_the_start_hook_does_not_reactivate_forever() {
-    let (system, grains) = single_node(|grains| grains.register::<Unwilling>());
+    let (system, grains) = single_node(|grains| grains.register::<Unwilling>()).await;
     let unwilling = system.grain::<Unwilling>(1);
     let asks: Vec<_> = (0..200).map(|_| unwilling.answer().into_future()).collect();
     for ask in asks {
@@ -499,7 +477,7 @@ async fn stop_in_the_start_hook_does_not_reactivate_forever() {
 #[tokio::test]
 async fn activation_retries_end_if_no_message_is_handled() {
     let (system, grains) =
-        single_node(|grains| grains.register::<Reluctant>().register::<Hopeless>());
+        single_node(|grains| grains.register::<Reluctant>().register::<Hopeless>()).await;
     let asks = [
         (
             system.grain::<Reluctant>(1).answer().into_future(),
@@ -522,7 +500,7 @@ async fn activation_retries_end_if_no_message_is_handled() {
 
 #[tokio::test]
 async fn stuck_grain_can_be_killed() {
-    let (system, grains) = single_node(|grains| grains.register::<Stuck>());
+    let (system, grains) = single_node(|grains| grains.register::<Stuck>()).await;
     let stuck = system.grain::<Stuck>(1);
     let hung = stuck.hang().into_future();
     stuck.stop();
@@ -536,7 +514,7 @@ async fn stuck_grain_can_be_killed() {
 
 #[tokio::test]
 async fn calls_after_shutdown_fail() {
-    let (system, grains) = single_node(notebooks);
+    let (system, grains) = single_node(notebooks).await;
     let notebook = system.grain::<Notebook>(1);
     assert_eq!(notebook.note(1).await, Ok(1));
     system.shutdown().await;

@@ -3,18 +3,18 @@
 use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
+use akt::Node;
 use akt::actor::SendFault;
-use akt::cluster::Cluster;
-use akt::grain::Grains;
 use akt::prelude::*;
-use akt::remote::{Identity, Remote};
 use akt_tests::is_pending;
-use akt_tests::nodes::{PATIENCE, until};
+use akt_tests::nodes::{self, PATIENCE, until};
 use tokio::sync::Semaphore;
 
 use crate::grain::activation::single_node;
+
+/// The number of messages that can wait for the next activation.
+const WAITING_MAX: usize = 1024;
 
 /// One for each key.
 static GATES: [Semaphore; 5] = [const { Semaphore::const_new(0) }; 5];
@@ -47,7 +47,7 @@ impl Narrow {
 
 #[tokio::test]
 async fn bounded_mailbox_backlog_is_handed_off_in_order() {
-    let (system, grains) = single_node(|grains| grains.register::<Narrow>());
+    let (system, grains) = single_node(|grains| grains.register::<Narrow>()).await;
     let narrow = system.grain::<Narrow>(1);
     narrow.pass().tell().unwrap();
     for number in 0..4 {
@@ -84,7 +84,7 @@ async fn bounded_mailbox_backlog_is_handed_off_in_order() {
 async fn senders_wait_for_capacity_across_activations() {
     const SENDERS: u32 = 4;
     const EACH: u32 = 500;
-    let (system, grains) = single_node(|grains| grains.register::<Narrow>());
+    let (system, grains) = single_node(|grains| grains.register::<Narrow>()).await;
     let narrow = system.grain::<Narrow>(2);
     narrow.pass().tell().unwrap();
     let senders: Vec<_> = (0..SENDERS)
@@ -136,7 +136,7 @@ async fn senders_wait_for_capacity_across_activations() {
 
 #[tokio::test]
 async fn senders_wait_while_too_much_waits_for_the_next_activation() {
-    let (system, _grains) = single_node(|grains| grains.register::<Narrow>());
+    let (system, _grains) = single_node(|grains| grains.register::<Narrow>()).await;
     let narrow = system.grain::<Narrow>(3);
     narrow.pass().tell().unwrap();
     narrow.stop();
@@ -144,7 +144,7 @@ async fn senders_wait_while_too_much_waits_for_the_next_activation() {
     while narrow.write(number).tell().is_ok() {
         number += 1;
     }
-    assert_eq!(number as usize, akt::base::limits::GRAIN_WAITING);
+    assert_eq!(number as usize, WAITING_MAX);
     let mut given_up = Box::pin(narrow.write(9_999).send());
     let mut waiting = Box::pin(narrow.write(number).send());
     assert!(is_pending(&mut given_up).await);
@@ -184,7 +184,7 @@ impl Quitter {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn grain_that_stops_after_each_message_keeps_order() {
     const LINES_TOLD: u32 = 5_000;
-    let (system, grains) = single_node(|grains| grains.register::<Quitter>());
+    let (system, grains) = single_node(|grains| grains.register::<Quitter>()).await;
     let quitter = system.grain::<Quitter>(1);
     for number in 0..LINES_TOLD {
         // The message either enters a live mailbox or queues behind the backlog for the next
@@ -203,7 +203,7 @@ async fn grain_that_stops_after_each_message_keeps_order() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn cached_reference_does_not_overtake_backlog() {
     const EACH: u32 = 900;
-    let (system, grains) = single_node(|grains| grains.register::<Narrow>());
+    let (system, grains) = single_node(|grains| grains.register::<Narrow>()).await;
     let narrow = system.grain::<Narrow>(4);
     assert_eq!(narrow.write(0).await, Ok(1));
     assert_eq!(narrow.write(1).await, Ok(2));
@@ -265,46 +265,27 @@ impl Roll {
 }
 
 /// A member whose queues to other nodes hold 32 frames.
-async fn member(name: &str, seed: Option<SocketAddr>) -> (ActorSystem, Cluster) {
-    let system = ActorSystem::new(name).expect("a system starts");
-    let remote = Remote::builder()
-        .bind("127.0.0.1:0")
-        .identity(Identity::development("a phrase that the tests share").expect("an identity"))
-        .queue_limit(1 << 20, 32)
-        .start(&system)
-        .await
-        .expect("remoting starts");
-    let cluster = Cluster::builder()
-        .seeds(seed)
-        .gossip_interval(Duration::from_millis(50))
-        .start(&remote)
-        .await
-        .expect("the node joins");
-    Grains::builder(&cluster)
-        .register::<Roll>()
-        .register::<Narrow>()
-        .start()
-        .expect("grains start");
-    (system, cluster)
+async fn member(name: &str, seeds: &[SocketAddr]) -> Node {
+    let node = nodes::member(name, seeds).remote(|remote| remote.queue_limit(1 << 20, 32));
+    let node = node.grain::<Roll>().grain::<Narrow>();
+    node.start().await.expect("the node starts")
 }
 
 /// Starts a two-node cluster.
-async fn two() -> [(ActorSystem, Cluster); 2] {
-    let one = member("one", None).await;
-    let two = member("two", Some(one.1.local_node().addr)).await;
-    for (_, cluster) in [&one, &two] {
-        cluster
-            .wait_for_members(2, PATIENCE)
-            .await
-            .expect("both are members");
+async fn two() -> [ActorSystem; 2] {
+    let one = member("one", &[]).await;
+    let two = member("two", &[one.cluster().local_node().addr]).await;
+    for node in [&one, &two] {
+        let members = node.cluster().wait_for_members(2, PATIENCE).await;
+        members.expect("both are members");
     }
-    [one, two]
+    [one, two].map(|node| node.system().clone())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn senders_wait_for_capacity_of_remote_grain() {
     const EACH: u32 = 5_000;
-    let [(here, _), _there] = two().await;
+    let [here, _there] = two().await;
     let mut away = None;
     for key in 0..100 {
         let roll = here.grain::<Roll>(key);
@@ -348,7 +329,7 @@ async fn senders_wait_for_capacity_of_remote_grain() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_full_grain_returns_tells_and_delays_asks_on_every_node() {
-    let [(one, _), (two, _)] = two().await;
+    let [one, two] = two().await;
     one.grain::<Narrow>(0).pass().send().await.unwrap();
     akt_tests::support::until("the grain is busy", || HELD[0].load(Ordering::Relaxed)).await;
     let mut asks = Vec::new();

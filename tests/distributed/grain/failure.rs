@@ -78,7 +78,7 @@ impl Fainter {
 #[tokio::test]
 async fn panicking_grain_continues_with_fresh_state() {
     quiet_planned_panics();
-    let (system, _grains) = single_node(|grains| grains.register::<Brittle>());
+    let (system, _grains) = single_node(|grains| grains.register::<Brittle>()).await;
     let brittle = system.grain::<Brittle>(1);
     assert_eq!(soon(brittle.add()).await, Ok(1));
     assert_eq!(soon(brittle.add()).await, Ok(2));
@@ -91,7 +91,7 @@ async fn panicking_grain_continues_with_fresh_state() {
 async fn panic_during_activation_fails_callers() {
     quiet_planned_panics();
     let (system, grains) =
-        single_node(|grains| grains.register::<Stillborn>().register::<Fainter>());
+        single_node(|grains| grains.register::<Stillborn>().register::<Fainter>()).await;
     let outcomes = [
         system.grain::<Stillborn>(1).answer().await,
         system.grain::<Fainter>(1).answer().await,

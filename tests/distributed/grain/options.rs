@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use akt::Node;
 use akt::actor::SendFault;
-use akt::base::limits::START_TIMEOUT;
-use akt::cluster::Cluster;
-use akt::grain::Grains;
 use akt::prelude::*;
-use akt_tests::support::{Wait, in_virtual_time, pass, settle, soon, virtual_time};
+use akt_tests::nodes::alone;
+use akt_tests::support::{pass, settle, soon};
+
+/// The default time limit of a start hook.
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Depends on a currency and has a long idle timeout.
 #[grain(key = u64, name = "it.Biller", idle = "100h")]
@@ -52,66 +54,61 @@ impl Dawdler {
     }
 }
 
-fn grains(system: &ActorSystem) -> Grains {
-    let grains = Grains::builder(&Cluster::single_node(system));
-    let grains = grains.register::<Biller>().register::<Dawdler>();
-    grains.start().expect("grains start")
+async fn start() -> Node {
+    let node = alone("test").system(|system| system.extension("EUR".to_owned()));
+    let node = node.grain::<Biller>().grain::<Dawdler>();
+    node.start().await.expect("the node starts")
 }
 
-#[test]
-fn activation_uses_system_dependencies_and_declared_passivation() {
-    virtual_time().wait(async {
-        let system = ActorSystem::builder("test").extension("EUR".to_owned());
-        let system = system.start().unwrap();
-        let grains = grains(&system);
-        let biller = system.grain::<Biller>(1);
-        assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 1"));
-        settle().await;
-        // Advance in steps, because passivation requires several idle checks.
-        for _ in 0..20 {
-            pass(Duration::from_secs(4 * 3600)).await;
-        }
-        assert_eq!(grains.count(), 1);
-        assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 2"));
-        soon(system.shutdown()).await;
-    });
+#[tokio::test(start_paused = true)]
+async fn activation_uses_system_dependencies_and_declared_passivation() {
+    let node = start().await;
+    let biller = node.grain::<Biller>(1);
+    assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 1"));
+    settle().await;
+    // Advance in steps, because passivation requires several idle checks.
+    for _ in 0..20 {
+        pass(Duration::from_secs(4 * 3600)).await;
+    }
+    assert_eq!(node.grains().count(), 1);
+    assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 2"));
+    soon(node.shutdown()).await;
 }
 
-#[test]
-fn start_timeout_fails_calls() {
-    in_virtual_time(|system| async move {
-        let _grains = grains(&system);
-        let before = tokio::time::Instant::now();
-        let error = soon(system.grain::<Dawdler>(1).answer()).await.unwrap_err();
-        let AskError::NotSent(SendFault::GrainNotStarted(why)) = error else {
-            panic!("{error}");
-        };
-        assert!(why.contains("30s"), "{why}");
-        let took = before.elapsed();
-        assert!(
-            took >= START_TIMEOUT && took < START_TIMEOUT * 2,
-            "{took:?}"
-        );
-    });
+#[tokio::test(start_paused = true)]
+async fn start_timeout_fails_calls() {
+    let node = start().await;
+    let dawdler = node.grain::<Dawdler>(1);
+    let before = tokio::time::Instant::now();
+    // The default timeout of the ask would expire together with that of the hook.
+    let ask = dawdler.answer().timeout(START_TIMEOUT * 3);
+    let error = ask.await.unwrap_err();
+    let AskError::NotSent(SendFault::GrainNotStarted(why)) = error else {
+        panic!("{error}");
+    };
+    assert!(why.contains("30s"), "{why}");
+    let took = before.elapsed();
+    assert!(
+        took >= START_TIMEOUT && took < START_TIMEOUT * 2,
+        "{took:?}"
+    );
+    soon(node.shutdown()).await;
 }
 
-#[test]
-fn scheduled_call_activates_grain() {
-    in_virtual_time(|system| async move {
-        system.insert_extension(std::sync::Arc::new("EUR".to_owned()));
-        let grains = grains(&system);
-        let biller = system.grain::<Biller>(1);
-        let every_second = system
-            .scheduler()
-            .cron("* * * * * *", &biller, |biller| biller.bill());
-        let schedule = every_second.start().unwrap();
-        assert_eq!(grains.count(), 0, "a schedule activates nothing");
-        settle().await;
-        for _ in 0..3 {
-            pass(Duration::from_secs(1)).await;
-        }
-        assert!(schedule.cancel());
-        assert_eq!(schedule.fired(), 3);
-        assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 4"));
-    });
+#[tokio::test(start_paused = true)]
+async fn scheduled_call_activates_grain() {
+    let node = start().await;
+    let biller = node.grain::<Biller>(1);
+    let scheduler = node.system().scheduler();
+    let every_second = scheduler.cron("* * * * * *", &biller, |biller| biller.bill());
+    let schedule = every_second.start().unwrap();
+    assert_eq!(node.grains().count(), 0, "a schedule activates nothing");
+    settle().await;
+    for _ in 0..3 {
+        pass(Duration::from_secs(1)).await;
+    }
+    assert!(schedule.cancel());
+    assert_eq!(schedule.fired(), 3);
+    assert_eq!(soon(biller.bill()).await.as_deref(), Ok("EUR 4"));
+    soon(node.shutdown()).await;
 }

@@ -6,7 +6,7 @@ use akt::node::NodeBuilder;
 use akt::prelude::*;
 use akt::saga::{Saga, SagaCtx};
 use akt::stream::{Source, sink};
-use akt::{Defaults, Node};
+use akt_tests::nodes::alone;
 use akt_tests::support::{Wait, threads};
 use futures_util::FutureExt;
 use tokio::time::{Instant, sleep};
@@ -73,16 +73,12 @@ impl Saga for Nap {
     }
 }
 
-fn node(defaults: Defaults) -> NodeBuilder {
-    let node = Node::builder("timeouts")
-        .read_env(false)
-        .handle_signals(false);
-    let node = node
+fn node() -> NodeBuilder {
+    alone("timeouts")
         .store("memory:")
         .grain::<Worker>()
         .grain::<Manager>()
-        .saga::<Nap>();
-    node.defaults(defaults)
+        .saga::<Nap>()
 }
 
 /// Returns the time after which the ask timed out, or `None` if it got its reply.
@@ -95,43 +91,32 @@ async fn timeout_of(ask: impl IntoFuture<Output = Result<(), AskError>>) -> Opti
 
 #[tokio::test(start_paused = true)]
 async fn local_ask_has_the_remote_timeout_unless_it_has_its_own() {
-    for (defaults, setting, expected) in [
-        (Defaults::V1, None, None),
-        (Defaults::V2, None, Some(DEFAULT)),
-        (Defaults::V1, Some(true), Some(DEFAULT)),
-        (Defaults::V2, Some(false), None),
-    ] {
-        let node = node(defaults).system(move |system| match setting {
-            Some(is_enabled) => system.time_out_local_grain_asks(is_enabled),
-            None => system,
-        });
-        let node = node.start().await.unwrap();
-        let [plain, keyed, narrowed, long, short, declared] =
-            [1, 2, 3, 4, 5, 6].map(|key| node.grain::<Worker>(key));
+    let node = node().start().await.unwrap();
+    let [plain, keyed, narrowed, long, short, declared] =
+        [1, 2, 3, 4, 5, 6].map(|key| node.grain::<Worker>(key));
 
-        assert_eq!(timeout_of(plain.work()).await, expected);
-        assert_eq!(
-            timeout_of(keyed.work().idempotency_key("k")).await,
-            expected
-        );
-        assert_eq!(
-            timeout_of(narrowed.narrow::<SlowRef>().work()).await,
-            expected
-        );
-        let is_late = node.grain::<Manager>(1).delegate(7).timeout(2 * SLOW).await;
-        assert_eq!(is_late, Ok(expected.is_some()));
+    assert_eq!(timeout_of(plain.work()).await, Some(DEFAULT));
+    assert_eq!(
+        timeout_of(keyed.work().idempotency_key("k")).await,
+        Some(DEFAULT)
+    );
+    assert_eq!(
+        timeout_of(narrowed.narrow::<SlowRef>().work()).await,
+        Some(DEFAULT)
+    );
+    let is_late = node.grain::<Manager>(1).delegate(7).timeout(2 * SLOW).await;
+    assert_eq!(is_late, Ok(true));
 
-        let limit = Duration::from_secs(1);
-        assert_eq!(timeout_of(short.work().timeout(limit)).await, Some(limit));
-        assert_eq!(timeout_of(long.work().timeout(2 * SLOW)).await, None);
-        assert_eq!(timeout_of(declared.work_with_timeout()).await, None);
-        node.shutdown().await;
-    }
+    let limit = Duration::from_secs(1);
+    assert_eq!(timeout_of(short.work().timeout(limit)).await, Some(limit));
+    assert_eq!(timeout_of(long.work().timeout(2 * SLOW)).await, None);
+    assert_eq!(timeout_of(declared.work_with_timeout()).await, None);
+    node.shutdown().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn streams_and_sagas_wait_for_longer() {
-    let node = node(Defaults::V2).start().await.unwrap();
+    let node = node().start().await.unwrap();
     let worker = node.grain::<Worker>(1);
 
     let pulled = Source::pull(worker.clone(), |worker| worker.next_item());
@@ -154,7 +139,7 @@ async fn streams_and_sagas_wait_for_longer() {
 #[test]
 fn configured_timeout_applies_outside_a_runtime() {
     let runtime = threads(1);
-    let node = node(Defaults::V2).listen("127.0.0.1:0");
+    let node = node().listen("127.0.0.1:0");
     let node = node.identity(Identity::development("timeouts").unwrap());
     let node = node.remote(|remote| remote.ask_timeout(Duration::from_millis(200)));
     let node = runtime.wait(node.start()).unwrap();

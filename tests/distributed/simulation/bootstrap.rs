@@ -72,28 +72,6 @@ fn sole_seed_with_data_founds_no_second_cluster() {
 }
 
 #[test]
-fn only_the_first_seed_address_founds_a_cluster() {
-    let mut sim = Simulation::new(seed(), 3, |_, node| {
-        let seeds = [1, 2, 3].map(|host| SocketAddr::from(([10, 0, 0, host], 7000)));
-        node.seeds([""; 0])
-            .cluster(|cluster| cluster.seeds(seeds))
-            .join_timeout(6 * SECOND)
-    });
-    sim.partition(&[0]);
-    (0..3).for_each(|node| sim.start(node));
-    sim.run_for(7 * SECOND);
-    assert!(sim.node(0).is_some());
-    for node in [1, 2] {
-        assert!(matches!(
-            sim.start_error(node).as_deref(),
-            Some(NodeError::Join(JoinError::NoSeedAnswered { .. }))
-        ));
-    }
-    sim.heal();
-    sim.start_all();
-}
-
-#[test]
 fn known_size_falls_only_on_the_side_of_a_majority() {
     let mut sim = Simulation::new(seed(), 5, |_, node| {
         node.data_dir("data")

@@ -257,7 +257,7 @@ fn same_seed_gives_the_same_run() {
             let replies = run.sim.run_on(0, |node| async move {
                 let calls = FuturesUnordered::new();
                 for key in 0..20 {
-                    let spawned = node.spawn::<register::Named>(key).await;
+                    let spawned = node.spawn_global::<register::Named>(key).await;
                     calls.push(async move {
                         let actor = spawned.ok()?;
                         Some((key, register::NamedRef::call(&actor, None).await.ok()))

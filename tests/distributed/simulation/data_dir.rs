@@ -152,7 +152,7 @@ fn kept_grains_and_names_without_a_directory_are_reported_once() {
             assert_eq!(reports(), usize::from(is_kept && !has_disk));
         }
         sim.run_on(0, |node| async move {
-            let worker = node.spawn::<Worker>("worker".into());
+            let worker = node.spawn_global::<Worker>("worker".into());
             worker.name("worker").relocatable().await.unwrap();
         });
         sim.run_for(3 * SECOND);

@@ -7,14 +7,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use akt::Node;
 use akt::actor::SendFault;
 use akt::grain::TransactionError;
-use akt::node::NodeBuilder;
 use akt::pattern::delivery::Delivery;
-use akt::persistence::store::{EntityId, RecordId, Store};
 use akt::prelude::*;
 use akt::saga::{Saga, SagaCtx};
 use akt::testkit::sim::Simulation;
-use akt::wire::MethodId;
-use akt_tests::support::Warnings;
 
 use crate::simulation::SECOND;
 
@@ -167,29 +163,6 @@ impl Saga for Rehearsal {
     }
 }
 
-/// How a node treats unknown arguments.
-#[derive(Debug, Clone, Copy, PartialEq)]
-enum Setting {
-    V1,
-    V2,
-    V1ButRefusing,
-    V2ButLenient,
-    /// Its peers take it for a node with akt 0.1.4.
-    Released,
-}
-
-impl Setting {
-    fn apply(self, node: NodeBuilder) -> NodeBuilder {
-        match self {
-            Self::V1 => node,
-            Self::V2 => node,
-            Self::V1ButRefusing => node.system(|system| system.refuse_unknown_arguments(true)),
-            Self::V2ButLenient => node.system(|system| system.refuse_unknown_arguments(false)),
-            Self::Released => node.remote(|remote| remote.__announce_no_argument_check()),
-        }
-    }
-}
-
 /// Three nodes, of which the first runs the new release.
 struct Deploy {
     sim: Simulation,
@@ -200,14 +173,14 @@ struct Deploy {
 }
 
 impl Deploy {
-    fn start(caller: Setting, hosts: Setting) -> Self {
+    fn start() -> Self {
         let upgraded = Arc::new(AtomicUsize::new(1));
         let count = Arc::clone(&upgraded);
         let mut sim = Simulation::new(SEED, 3, move |index, node| {
             if index >= count.load(Ordering::Relaxed) {
-                return hosts.apply(node).grain::<old::Card>().grain::<old::Meter>();
+                return node.grain::<old::Card>().grain::<old::Meter>();
             }
-            let node = caller.apply(node).grain::<Card>().grain::<Meter>();
+            let node = node.grain::<Card>().grain::<Meter>();
             node.saga::<Rehearsal>()
         });
         sim.start_all();
@@ -250,25 +223,6 @@ impl Deploy {
 
     fn totals(&mut self, key: u64) -> Totals {
         self.run(move |node| async move { node.grain::<Card>(key).totals().await.unwrap() })
-    }
-
-    /// Counts the stored calls behind the reserved method that makes akt 0.1.4 postpone them.
-    fn hidden_from_released(&mut self) -> usize {
-        let store = self.sim.store(0).clone();
-        let records = self.run(|_| async move {
-            let first = RecordId {
-                entity: EntityId::new("Card", Vec::new()),
-                name: "".into(),
-            };
-            let store = store.inspectable().unwrap();
-            store.scheduled(&first, 99).await.unwrap()
-        });
-        let method = MethodId::of("akt.durable.checked").0.to_le_bytes();
-        let is_hidden = |data: &[u8]| data.windows(method.len()).any(|bytes| bytes == method);
-        records
-            .iter()
-            .filter(|record| is_hidden(&record.data))
-            .count()
     }
 
     fn call(&mut self, way: Way, key: u64, dry_run: bool) -> Result<(), AskError> {
@@ -348,68 +302,32 @@ fn assert_unknown_argument(result: &Result<(), AskError>, case: &str) {
 
 #[test]
 fn call_that_sets_an_unknown_argument_is_refused_until_the_deploy_ends() {
-    use Setting::{Released, V1, V1ButRefusing, V2};
-    for (caller, hosts) in [(V2, V2), (V1ButRefusing, V1), (V1, V2), (V2, Released)] {
-        let mut deploy = Deploy::start(caller, hosts);
-        let key = deploy.on_old[1];
-        let ways = Way::ALL.len() as u64;
-        for way in Way::ALL {
-            let case = format!("{caller:?} to {hosts:?}, {way:?}");
-            let result = deploy.call(way, key, true);
-            // Otherwise the host refuses the tell, which is a dead letter there.
-            if way != Way::Tell || hosts == Released {
-                assert_unknown_argument(&result, &case);
-            }
-            assert_eq!(deploy.call(way, key, false), Ok(()), "{case}");
+    let mut deploy = Deploy::start();
+    let key = deploy.on_old[1];
+    let ways = Way::ALL.len() as u64;
+    for way in Way::ALL {
+        let case = format!("{way:?}");
+        let result = deploy.call(way, key, true);
+        // The host refuses the tell, which is a dead letter there.
+        if way != Way::Tell {
+            assert_unknown_argument(&result, &case);
         }
-        assert_eq!(
-            deploy.totals(key),
-            totals(ways, 0),
-            "{caller:?} to {hosts:?}"
-        );
-        assert_eq!(deploy.call(Way::Ask, deploy.on_new[1], true), Ok(()));
-
-        // The retries use the same idempotency keys.
-        deploy.finish();
-        for way in Way::ALL {
-            assert_eq!(deploy.call(way, key, true), Ok(()), "{way:?}");
-        }
-        assert_eq!(
-            deploy.totals(key),
-            totals(ways, ways),
-            "{caller:?} to {hosts:?}"
-        );
+        assert_eq!(deploy.call(way, key, false), Ok(()), "{case}");
     }
-}
+    assert_eq!(deploy.totals(key), totals(ways, 0));
+    assert_eq!(deploy.call(Way::Ask, deploy.on_new[1], true), Ok(()));
 
-#[test]
-fn without_the_setting_each_node_warns_once() {
-    use Setting::{Released, V1, V2ButLenient};
-    for (caller, hosts) in [(V1, V1), (V2ButLenient, V2ButLenient), (V1, Released)] {
-        let mut deploy = Deploy::start(caller, hosts);
-        let key = deploy.on_old[1];
-        let warnings = Warnings::capture();
-        deploy.call(Way::Ask, key, false).unwrap();
-        assert!(!warnings.take().contains("dry_run"));
-
-        for way in Way::ALL {
-            assert_eq!(deploy.call(way, key, true), Ok(()), "{way:?}");
-        }
-        assert_eq!(deploy.totals(key), totals(1 + Way::ALL.len() as u64, 0));
-        let logged = warnings.take();
-        assert_eq!(
-            logged.matches("handling calls without").count(),
-            1,
-            "{logged}"
-        );
-        let by_caller = logged.matches("skips this argument").count();
-        assert_eq!(by_caller, usize::from(hosts == Released), "{logged}");
+    // The retries use the same idempotency keys.
+    deploy.finish();
+    for way in Way::ALL {
+        assert_eq!(deploy.call(way, key, true), Ok(()), "{way:?}");
     }
+    assert_eq!(deploy.totals(key), totals(ways, ways));
 }
 
 #[test]
 fn host_accepts_an_optional_argument_that_it_knows() {
-    let mut deploy = Deploy::start(Setting::V2, Setting::V1);
+    let mut deploy = Deploy::start();
     let key = deploy.on_old[0];
     deploy.run(move |node| async move {
         let card = node.grain::<Card>(key);
@@ -420,82 +338,50 @@ fn host_accepts_an_optional_argument_that_it_knows() {
 }
 
 #[test]
-fn released_host_with_the_same_handlers_gets_every_call() {
-    let mut sim = Simulation::new(SEED, 3, |index, node| {
-        let setting = if index == 0 {
-            Setting::V2
-        } else {
-            Setting::Released
-        };
-        setting.apply(node).grain::<Card>()
-    });
-    sim.start_all();
-    sim.run_on(0, |node| async move {
-        for key in 0..KEYS {
-            let card = node.grain::<Card>(key);
-            let other = node.grain::<Card>(KEYS + key);
-            let dry_run = || card.charge(1, None, true);
-            dry_run().await.unwrap();
-            dry_run().idempotency_key("k").await.unwrap();
-            let both = node.transaction((dry_run(), other.charge(1, None, true)));
-            assert_eq!(both.await, Ok((totals(0, 3), totals(0, 1))));
-        }
-    });
-}
-
-#[test]
 fn stored_calls_wait_for_an_upgraded_host() {
-    use Setting::{Released, V1, V2};
-    for (caller, hosts) in [(V2, V1), (V1, V2), (V2, Released)] {
-        let case = format!("{caller:?} to {hosts:?}");
-        let mut deploy = Deploy::start(caller, hosts);
-        let [sender, partner, ..] = deploy.on_new[..] else {
-            unreachable!()
-        };
-        let [sent, sent_default, stepped, in_transaction, ..] = deploy.on_old[..] else {
-            unreachable!()
-        };
-        let meters = (0..6).map(|key| (format!("meter {key}"), Rehearsal::InMemory(key)));
-        let mut sagas = BTreeMap::from_iter(meters);
-        sagas.insert("step".to_owned(), Rehearsal::Durable(stepped));
-        let transaction = Rehearsal::Transaction(partner, in_transaction);
-        sagas.insert("transaction".to_owned(), transaction);
-        let ids: Vec<_> = sagas.keys().cloned().collect();
-        deploy.run(move |node| async move {
-            let card = node.grain::<Card>(sender);
-            card.charge_other(sent, true).await.unwrap();
-            card.charge_other(sent_default, false).await.unwrap();
-            for (id, input) in sagas {
-                node.saga::<Rehearsal>(id).start(input).await.unwrap();
-            }
-        });
-
-        // A step's own retries would have ended by now.
-        deploy.sim.set_step(SECOND / 50);
-        deploy.sim.run_for(10 * SECOND);
-        for key in [sent, stepped, in_transaction] {
-            assert_eq!(deploy.totals(key), totals(0, 0), "{case}");
+    let mut deploy = Deploy::start();
+    let [sender, partner, ..] = deploy.on_new[..] else {
+        unreachable!()
+    };
+    let [sent, sent_default, stepped, in_transaction, ..] = deploy.on_old[..] else {
+        unreachable!()
+    };
+    let meters = (0..6).map(|key| (format!("meter {key}"), Rehearsal::InMemory(key)));
+    let mut sagas = BTreeMap::from_iter(meters);
+    sagas.insert("step".to_owned(), Rehearsal::Durable(stepped));
+    let transaction = Rehearsal::Transaction(partner, in_transaction);
+    sagas.insert("transaction".to_owned(), transaction);
+    let ids: Vec<_> = sagas.keys().cloned().collect();
+    deploy.run(move |node| async move {
+        let card = node.grain::<Card>(sender);
+        card.charge_other(sent, true).await.unwrap();
+        card.charge_other(sent_default, false).await.unwrap();
+        for (id, input) in sagas {
+            node.saga::<Rehearsal>(id).start(input).await.unwrap();
         }
-        assert_eq!(deploy.totals(sent_default), totals(1, 0), "{case}");
-        // Without such a host, the send and the step stay in the form that a rollback can handle.
-        let expected = if hosts == Released { 2 } else { 0 };
-        assert_eq!(deploy.hidden_from_released(), expected, "{case}");
+    });
 
-        deploy.finish();
-        deploy.sim.run_for(70 * SECOND);
-        for id in ids {
-            let saga = id.clone();
-            let result =
-                deploy.run(|node| async move { node.saga::<Rehearsal>(saga).result().await });
-            assert_eq!(result, Ok(totals(0, 1)), "{case}: {id}");
-        }
-        assert_eq!(deploy.totals(sent), totals(0, 1), "{case}");
+    // A step's own retries would have ended by now.
+    deploy.sim.set_step(SECOND / 50);
+    deploy.sim.run_for(10 * SECOND);
+    for key in [sent, stepped, in_transaction] {
+        assert_eq!(deploy.totals(key), totals(0, 0));
     }
+    assert_eq!(deploy.totals(sent_default), totals(1, 0));
+
+    deploy.finish();
+    deploy.sim.run_for(70 * SECOND);
+    for id in ids {
+        let saga = id.clone();
+        let result = deploy.run(|node| async move { node.saga::<Rehearsal>(saga).result().await });
+        assert_eq!(result, Ok(totals(0, 1)), "{id}");
+    }
+    assert_eq!(deploy.totals(sent), totals(0, 1));
 }
 
 #[test]
-fn reminder_waits_while_its_grain_is_on_an_older_host() {
-    let mut deploy = Deploy::start(Setting::V2, Setting::V1);
+fn reminder_waits_while_its_grain_is_on_the_old_release() {
+    let mut deploy = Deploy::start();
     let [rehearsed, charged, ..] = deploy.on_new[..] else {
         unreachable!()
     };
@@ -522,7 +408,7 @@ fn reminder_waits_while_its_grain_is_on_an_older_host() {
 
 #[test]
 fn call_to_a_new_handler_is_transient() {
-    let mut deploy = Deploy::start(Setting::V1, Setting::V1);
+    let mut deploy = Deploy::start();
     let near = deploy.on_new[0];
     let far = deploy.on_old[0];
     deploy.run(move |node| async move {
@@ -553,7 +439,7 @@ fn call_to_a_new_handler_is_transient() {
 
 #[test]
 fn delivery_to_a_new_handler_waits_for_the_deploy() {
-    let mut deploy = Deploy::start(Setting::V1, Setting::V1);
+    let mut deploy = Deploy::start();
     let key = deploy.on_old[0];
     let producer = deploy.run(move |node| async move {
         let card = node.grain::<Card>(key);

@@ -1,12 +1,9 @@
 //! Durable grains in a simulated cluster.
 
-use std::cell::Cell;
-use std::rc::Rc;
-
+use akt::Node;
 use akt::persistence::{Store, StoreErrorKind};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
-use akt::{Defaults, Node};
 
 use crate::simulation::{SECOND, seed};
 
@@ -92,47 +89,36 @@ async fn add_and_repeat(node: Node, round: u64) -> Vec<Result<u64, AskError<Stri
 }
 
 #[test]
-fn keys_hold_while_a_cluster_adopts_new_defaults_and_leaves_them() {
-    let defaults = Rc::new(Cell::new(Defaults::V1));
-    let mut sim = Simulation::new(seed(), 3, {
-        let defaults = Rc::clone(&defaults);
-        move |_, node| node.defaults(defaults.get()).grain::<Gauge>()
-    });
+fn keys_hold_during_a_rolling_restart() {
+    let mut sim = Simulation::new(seed(), 3, |_, node| node.grain::<Gauge>());
     sim.start_all();
     let mut replies = sim.run_on(0, |node| add_and_repeat(node, 0));
     let mut round = 0;
-    for version in [Defaults::V2, Defaults::V1] {
-        defaults.set(version);
-        for node in 0..3 {
-            round += 1;
-            let traffic = sim.spawn((node + 1) % 3, move |node| add_and_repeat(node, round));
-            sim.shutdown(node);
-            sim.start(node);
-            sim.run_until("the restart", |sim| sim.node(node).is_some());
-            let during = sim.join(traffic).unwrap();
-            assert!(during.starts_with(&replies));
-            replies = sim.run_on(node, move |node| add_and_repeat(node, round));
-            assert_eq!(replies, during);
-        }
-
-        // The first sweeps run, and every host now has `version`.
-        sim.run_for(11 * SECOND);
-        let reused = sim.run_on(0, |node| async move { add(&node, 0, 2, "0/100").await });
-        match reused {
-            Err(AskError::Store(error)) if version == Defaults::V2 => {
-                assert_eq!(error.kind(), StoreErrorKind::KeyReused);
-            }
-            reused => assert_eq!((version, reused), (Defaults::V1, Ok(101))),
-        }
+    for node in 0..3 {
+        round += 1;
+        let traffic = sim.spawn((node + 1) % 3, move |node| add_and_repeat(node, round));
+        sim.shutdown(node);
+        sim.start(node);
+        sim.run_until("the restart", |sim| sim.node(node).is_some());
+        let during = sim.join(traffic).unwrap();
+        assert!(during.starts_with(&replies));
+        replies = sim.run_on(node, move |node| add_and_repeat(node, round));
+        assert_eq!(replies, during);
     }
 
-    // Each call took effect once, and each error either changed the gauge or did not.
+    // The first sweeps of old keys run.
+    sim.run_for(11 * SECOND);
+    let reused = sim.run_on(0, |node| async move { add(&node, 0, 2, "0/100").await });
+    let Err(AskError::Store(error)) = reused else {
+        panic!("{reused:?}");
+    };
+    assert_eq!(error.kind(), StoreErrorKind::KeyReused);
+
+    // Each successful call took effect once, and no error changed the gauge.
     let rounds = round + 1;
     for gauge in 0..GAUGES {
         let read = move |node: Node| async move { add(&node, gauge, 0, "read").await };
-        let total = sim.run_on(0, read).unwrap();
-        assert_eq!(total / 100, rounds);
-        assert!((1..=rounds).contains(&(total % 100)), "{total}");
+        assert_eq!(sim.run_on(0, read), Ok(100 * rounds));
     }
     let store = sim.store(0).clone();
     let usage = sim.run_on(0, |_| async move {

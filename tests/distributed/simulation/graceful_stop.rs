@@ -1,19 +1,19 @@
 //! Accepted work is finished within the timeout, or it is counted in the report and logged.
 //!
-//! Each test crosses every kind of work with one way to stop, under each version of the defaults.
+//! Each test crosses every kind of work with one way to stop.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use akt::Node;
 use akt::node::NodeBuilder;
 use akt::pattern::delivery::{Delivery, WorkPool};
 use akt::pattern::router::Router;
 use akt::persistence::MemoryStore;
 use akt::prelude::*;
-use akt::system::{ActorSystemBuilder, Phase, ShutdownReport};
+use akt::system::{Phase, ShutdownReport};
 use akt::testkit::sim::Simulation;
-use akt::{Defaults, Node};
 use akt_tests::support::{Wait, Warnings, pass, settle, virtual_time};
 use tokio::time::sleep;
 
@@ -241,43 +241,18 @@ const WITH_NODE: [Work; 7] = [
     Work::ClusterPublish,
 ];
 
-#[derive(Debug, Clone, Copy)]
-struct Case {
-    work: Work,
-    defaults: Defaults,
+fn configure(node: NodeBuilder, done: &Done) -> NodeBuilder {
+    let node = node.system(|system| system.extension(done.clone()));
+    let node = node.grain::<Counter>().grain::<Ledger>();
+    node.pubsub(|pubsub| pubsub)
 }
 
-fn cases(kinds: &[&[Work]]) -> Vec<Case> {
-    let under = |work| [Defaults::V1, Defaults::V2].map(|defaults| Case { work, defaults });
-    kinds.concat().into_iter().flat_map(under).collect()
+fn start_system(done: &Done) -> ActorSystem {
+    let system = ActorSystem::builder("test").extension(done.clone());
+    system.start().unwrap()
 }
 
-impl Case {
-    /// Whether a shutdown with enough time must finish all items.
-    fn must_finish(self) -> bool {
-        match self.work {
-            Work::Stash => false,
-            Work::Producer
-            | Work::Pool
-            | Work::Grain
-            | Work::GrainToItself
-            | Work::DurableGrain
-            | Work::ManyDurableGrains
-            | Work::DurableGrainToGrain => true,
-            _ => self.defaults == Defaults::V2,
-        }
-    }
-
-    fn system(self, system: ActorSystemBuilder, done: &Done) -> ActorSystemBuilder {
-        system.defaults(self.defaults).extension(done.clone())
-    }
-
-    fn node(self, node: NodeBuilder, done: &Done) -> NodeBuilder {
-        let node = node.system(|system| self.system(system, done));
-        let node = node.grain::<Counter>().grain::<Ledger>();
-        node.pubsub(|pubsub| pubsub)
-    }
-
+impl Work {
     /// Checks the rule. `finished` counts the items that were handled or stored.
     fn check(self, finished: u64, reports: &[ShutdownReport], log: &str, has_time: bool) {
         let dropped: u64 = reports.iter().map(|report| report.dropped).sum();
@@ -287,7 +262,8 @@ impl Case {
         assert_eq!(is_clean, dropped == 0, "{context}");
         let has_warned = log.contains("the shutdown dropped accepted work");
         assert_eq!(has_warned, dropped > 0, "{context}");
-        if has_time && self.must_finish() {
+        // Nothing releases the stashed items.
+        if has_time && self != Self::Stash {
             assert_eq!(dropped, 0, "{context}");
         }
     }
@@ -368,84 +344,77 @@ async fn stored(node: Node) -> u64 {
 }
 
 /// Stops a node that does not listen, and returns its report.
-fn stop_single_node(case: Case, timeout: Duration) -> ShutdownReport {
+fn stop_single_node(work: Work, timeout: Duration) -> ShutdownReport {
     virtual_time().wait(async {
         let done = Done::default();
         let store = MemoryStore::new();
         let start = || {
             let node = Node::builder("test").read_env(false).handle_signals(false);
             let node = node.system(|system| system.shutdown_timeout(timeout));
-            case.node(node, &done).store(store.clone()).start()
+            configure(node, &done).store(store.clone()).start()
         };
         let node = start().await.unwrap();
         subscribe(node.clone()).await;
         let warnings = Warnings::capture();
-        let report = submit_and_stop(case.work, node).await;
+        let report = submit_and_stop(work, node).await;
 
         let next = start().await.unwrap();
         let finished = done.get() + stored(next.clone()).await;
         next.shutdown().await;
         let reports = std::slice::from_ref(&report);
-        case.check(finished, reports, &warnings.take(), timeout > SECOND);
+        work.check(finished, reports, &warnings.take(), timeout > SECOND);
         report
     })
 }
 
 #[test]
 fn system_shutdown() {
-    for case in cases(&[&WITHOUT_NODE]) {
+    for work in WITHOUT_NODE {
         virtual_time().wait(async {
             let done = Done::default();
-            let system = case.system(ActorSystem::builder("test"), &done);
-            let system = system.start().unwrap();
+            let system = start_system(&done);
             let warnings = Warnings::capture();
-            submit(case.work, &system, None).await;
+            submit(work, &system, None).await;
             let report = system.shutdown().await;
-            case.check(done.get(), &[report], &warnings.take(), true);
+            work.check(done.get(), &[report], &warnings.take(), true);
         });
     }
 }
 
 #[test]
 fn shutdown_of_a_single_node() {
-    for case in cases(&[&WITHOUT_NODE, &WITH_NODE]) {
-        let report = stop_single_node(case, 10 * SECOND);
-        if case.defaults == Defaults::V1 && case.work == Work::Actor {
-            assert!(
-                stopping_time(&report) <= 2 * STEP,
-                "V1 does not wait: {report}"
-            );
-        }
+    for work in WITHOUT_NODE.into_iter().chain(WITH_NODE) {
+        stop_single_node(work, 10 * SECOND);
     }
 }
 
 #[test]
 fn timeout_that_expires() {
     let timeout = 5 * STEP;
-    for case in cases(&[&WITHOUT_NODE, &WITH_NODE]) {
-        let report = stop_single_node(case, timeout);
+    for work in WITHOUT_NODE.into_iter().chain(WITH_NODE) {
+        let report = stop_single_node(work, timeout);
         // These grains all work at once.
-        let is_quick = case.work == Work::ManyDurableGrains;
-        assert_eq!(report.dropped == 0, is_quick, "{case:?}");
-        assert_eq!(report.killed, 0, "stop hooks keep their time: {case:?}");
-        assert!(stopping_time(&report) <= 2 * timeout, "{case:?}: {report}");
+        let is_quick = work == Work::ManyDurableGrains;
+        assert_eq!(report.dropped == 0, is_quick, "{work:?}");
+        assert_eq!(report.killed, 0, "stop hooks keep their time: {work:?}");
+        assert!(stopping_time(&report) <= 2 * timeout, "{work:?}: {report}");
     }
 }
 
 /// Gives node 0 the work and stops it. Then the rest of the first `stopping` nodes stop together.
 fn stop_members(nodes: usize, stopping: usize, kinds: &[&[Work]]) {
-    for case in cases(kinds) {
+    for work in kinds.concat() {
         // A subscriber that stops before its publisher loses messages that it has not accepted.
-        if case.work == Work::ClusterPublish && stopping > 1 {
+        if work == Work::ClusterPublish && stopping > 1 {
             continue;
         }
         let done = Done::default();
         let shared = done.clone();
-        let mut sim = Simulation::new(seed(), nodes, move |_, node| case.node(node, &shared));
+        let mut sim = Simulation::new(seed(), nodes, move |_, node| configure(node, &shared));
         sim.start_all();
         sim.run_on(nodes - 1, subscribe);
         let warnings = Warnings::capture();
-        let report = sim.run_on(0, move |node| submit_and_stop(case.work, node));
+        let report = sim.run_on(0, move |node| submit_and_stop(work, node));
         let mut reports = vec![report];
         sim.crash(0);
         let others: Vec<_> = (1..stopping)
@@ -460,7 +429,7 @@ fn stop_members(nodes: usize, stopping: usize, kinds: &[&[Work]]) {
             sim.run_for(3 * SECOND);
         }
         let finished = sim.run_on(nodes - 1, stored) + done.get();
-        case.check(finished, &reports, &warnings.take(), true);
+        work.check(finished, &reports, &warnings.take(), true);
     }
 }
 
@@ -490,30 +459,28 @@ fn drain_of_an_actor() {
         Work::Stash,
         Work::LocalPublish,
     ];
-    for case in cases(&[&kinds]) {
+    for work in kinds {
         virtual_time().wait(async {
             let done = Done::default();
-            let system = case.system(ActorSystem::builder("test"), &done);
-            let system = system.start().unwrap();
+            let system = start_system(&done);
             let warnings = Warnings::capture();
-            let top = submit(case.work, &system, None).await;
+            let top = submit(work, &system, None).await;
             top.drain();
             top.stopped().await;
             sleep(3 * SECOND).await;
 
             let dead_letters = system.stats().dead_letters;
-            assert_eq!(done.get() + dead_letters, ITEMS, "{case:?}");
-            let loses = case.work == Work::Stash
-                || (case.work == Work::Child && case.defaults == Defaults::V1);
-            assert_eq!(dead_letters > 0, loses, "{case:?}");
-            assert_eq!(warnings.take().contains("dead letter"), loses, "{case:?}");
+            assert_eq!(done.get() + dead_letters, ITEMS, "{work:?}");
+            let loses = work == Work::Stash;
+            assert_eq!(dead_letters > 0, loses, "{work:?}");
+            assert_eq!(warnings.take().contains("dead letter"), loses, "{work:?}");
             let report = system.shutdown().await;
-            assert!(report.is_clean(), "earlier losses do not count: {case:?}");
+            assert!(report.is_clean(), "earlier losses do not count: {work:?}");
         });
     }
 }
 
-fn on_latest_node<F: Future<Output = ()>>(test: impl FnOnce(Node) -> F) {
+fn on_node<F: Future<Output = ()>>(test: impl FnOnce(Node) -> F) {
     virtual_time().wait(async {
         let node = Node::builder("test").read_env(false).handle_signals(false);
         let node = node.system(|system| system.extension(Done::default()));
@@ -524,7 +491,7 @@ fn on_latest_node<F: Future<Output = ()>>(test: impl FnOnce(Node) -> F) {
 
 #[test]
 fn stop_overtakes_the_drain_of_children() {
-    on_latest_node(|node| async move {
+    on_node(|node| async move {
         let top = submit(Work::Child, node.system(), None).await;
         top.drain();
         sleep(5 * STEP).await;
@@ -550,7 +517,7 @@ fn actor_that_keeps_sending_to_itself_does_not_hold_up_the_shutdown() {
 
 #[test]
 fn endless_work_does_not_cut_other_work_short() {
-    on_latest_node(|node| async move {
+    on_node(|node| async move {
         node.grain::<Counter>(9).spin().await.unwrap();
         let report = submit_and_stop(Work::ActorToActor, node.clone()).await;
         assert_eq!(Done::of(node.system()).get(), ITEMS);
@@ -561,7 +528,7 @@ fn endless_work_does_not_cut_other_work_short() {
 
 #[test]
 fn timers_and_suspended_actors_do_not_hold_up_the_shutdown() {
-    on_latest_node(|node| async move {
+    on_node(|node| async move {
         worker(node.system()).await.tick().await.unwrap();
         let suspended = worker(node.system()).await;
         suspended.suspend().unwrap();
@@ -582,7 +549,7 @@ fn timers_and_suspended_actors_do_not_hold_up_the_shutdown() {
 #[test]
 fn staggered_timers_and_schedules_do_not_hold_up_the_shutdown() {
     for uses_schedules in [false, true] {
-        on_latest_node(|node| async move {
+        on_node(|node| async move {
             let system = node.system();
             for _ in 0..1000 {
                 let listener = system.spawn(Listener).await.unwrap();
@@ -606,16 +573,13 @@ fn staggered_timers_and_schedules_do_not_hold_up_the_shutdown() {
 
 #[test]
 fn pipe_of_a_start_hook_is_not_accepted_work() {
-    for defaults in [Defaults::V1, Defaults::V2] {
-        virtual_time().wait(async {
-            let system = ActorSystem::builder("test").defaults(defaults);
-            let system = system.start().unwrap();
-            system.spawn(Listener).await.unwrap();
-            let report = system.shutdown().await;
-            assert!(report.is_clean(), "{report}");
-            assert!(stopping_time(&report) < STEP, "{report}");
-        });
-    }
+    virtual_time().wait(async {
+        let system = ActorSystem::new("test").unwrap();
+        system.spawn(Listener).await.unwrap();
+        let report = system.shutdown().await;
+        assert!(report.is_clean(), "{report}");
+        assert!(stopping_time(&report) < STEP, "{report}");
+    });
 }
 
 #[test]
@@ -633,7 +597,7 @@ fn pipe_of_a_child_does_not_hold_up_a_move() {
 
 #[test]
 fn forced_shutdown_counts_what_it_drops() {
-    on_latest_node(|node| async move {
+    on_node(|node| async move {
         submit(Work::Actor, node.system(), None).await;
         settle().await;
         let report = node.system().shutdown_now().await;
@@ -645,11 +609,7 @@ fn forced_shutdown_counts_what_it_drops() {
 
 #[test]
 fn publishes_that_cannot_be_sent_are_counted() {
-    let case = Case {
-        work: Work::ClusterPublish,
-        defaults: Defaults::V2,
-    };
-    let mut sim = Simulation::new(seed(), 2, move |_, node| case.node(node, &Done::default()));
+    let mut sim = Simulation::new(seed(), 2, |_, node| configure(node, &Done::default()));
     sim.start_all();
     sim.run_on(1, subscribe);
     sim.crash(1);

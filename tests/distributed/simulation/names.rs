@@ -97,7 +97,7 @@ fn describe(
     path: &'static str,
 ) -> Result<(u64, String, bool), OperationError> {
     sim.run_on(from, move |node| async move {
-        Ok(node.lookup::<Worker>(path).await?.describe().await?)
+        Ok(node.lookup_global::<Worker>(path).await?.describe().await?)
     })
 }
 
@@ -107,7 +107,7 @@ fn concurrent_spawns_have_one_winner_until_it_stops() {
     sim.start_all();
     let tasks = [0, 1, 2].map(|node| {
         sim.spawn(node, |node| {
-            node.spawn::<Worker>("parent".into())
+            node.spawn_global::<Worker>("parent".into())
                 .name("a")
                 .placement(Placement::Local)
                 .into_future()
@@ -130,20 +130,21 @@ fn concurrent_spawns_have_one_winner_until_it_stops() {
     }
     sim.run_on((winner + 1) % 3, |node| async move {
         assert_eq!(
-            node.lookup::<crate::simulation::register::Named>("a").await,
+            node.lookup_global::<crate::simulation::register::Named>("a")
+                .await,
             Err(OperationError::NoSuchActor)
         );
-        let actor = node.lookup::<Worker>("a").await.unwrap();
+        let actor = node.lookup_global::<Worker>("a").await.unwrap();
         assert_eq!(
             actor
-                .relay(node.lookup::<Worker>("a/child").await.unwrap())
+                .relay(node.lookup_global::<Worker>("a/child").await.unwrap())
                 .await
                 .unwrap(),
             "child"
         );
         actor.stop();
         actor.stopped().await;
-        node.spawn::<Worker>("second".into())
+        node.spawn_global::<Worker>("second".into())
             .name("a")
             .await
             .unwrap();
@@ -159,7 +160,7 @@ fn reference_follows_its_actor_through_leaves_without_loss() {
     let mut sim = Simulation::new(seed(), 4, workers(log.clone()));
     sim.start_all();
     sim.run_on(0, |node| {
-        node.spawn::<Worker>(String::new())
+        node.spawn_global::<Worker>(String::new())
             .name("a")
             .placement(Placement::Local)
             .relocatable()
@@ -167,7 +168,7 @@ fn reference_follows_its_actor_through_leaves_without_loss() {
     })
     .unwrap();
     let sender = sim.spawn(3, |node| async move {
-        let actor = node.lookup::<Worker>("a").await.unwrap();
+        let actor = node.lookup_global::<Worker>("a").await.unwrap();
         let mut ticks = tokio::time::interval(SECOND / 200);
         for number in 0..800 {
             ticks.tick().await;
@@ -193,7 +194,7 @@ fn crash_relocates_actors_with_their_options_despite_a_bad_one() {
     sim.start_all();
     sim.run_on(0, |node| async move {
         let spawn = |name: &str| {
-            node.spawn::<Worker>(name.into())
+            node.spawn_global::<Worker>(name.into())
                 .name(name)
                 .placement(Placement::Local)
         };
@@ -246,7 +247,7 @@ async fn data_directory_of_format_1_opens() {
         let node = start("golden").await.unwrap();
         for (round, name) in [(0, "early"), (1, "late")] {
             let actor = node
-                .spawn::<Worker>(name.into())
+                .spawn_global::<Worker>(name.into())
                 .name(name)
                 .relocatable()
                 .await
@@ -292,7 +293,7 @@ async fn data_directory_of_format_1_opens() {
     );
     for name in ["early", "late"] {
         assert_eq!(
-            node.lookup::<Worker>(name)
+            node.lookup_global::<Worker>(name)
                 .await
                 .unwrap()
                 .describe()
@@ -315,7 +316,7 @@ async fn data_directory_of_format_1_opens() {
 /// Returns the fencing token of a grain, after `node` has spawned an actor.
 fn use_log(sim: &mut Simulation, node: usize, name: &'static str) -> u64 {
     sim.run_on(node, move |node| {
-        node.spawn::<Worker>(name.into())
+        node.spawn_global::<Worker>(name.into())
             .name(name)
             .relocatable()
             .into_future()
@@ -365,7 +366,7 @@ fn child_handles_nothing_after_the_lease_of_its_parent() {
     let mut sim = Simulation::new(seed(), 1, workers(log.clone()));
     sim.start_all();
     let child = sim.run_on(0, |node| async move {
-        node.spawn::<Worker>("parent".into())
+        node.spawn_global::<Worker>("parent".into())
             .name("a")
             .await
             .unwrap();
@@ -386,7 +387,7 @@ fn forced_shutdown_keeps_relocatable_actors() {
     let mut sim = Simulation::new(seed(), 3, workers(Log::default()));
     sim.start_all();
     sim.run_on(0, |node| {
-        node.spawn::<Worker>("a".into())
+        node.spawn_global::<Worker>("a".into())
             .name("a")
             .placement(Placement::Local)
             .relocatable()

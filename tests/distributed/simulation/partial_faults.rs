@@ -165,7 +165,7 @@ fn only_host_of_a_kind_does_not_withdraw() {
         assert!(is_withdrawn(&mut sim, 1));
         sim.run_on(2, move |node| async move {
             if is_actor {
-                let ledger = node.spawn::<Ledger>(0).name("a").await.unwrap();
+                let ledger = node.spawn_global::<Ledger>(0).name("a").await.unwrap();
                 assert_eq!(ledger.add().await, Ok(1));
             } else {
                 node.grain::<Rare>(0).ping().await.unwrap();
@@ -197,7 +197,7 @@ fn relocatable_durable_actor_leaves_a_node_without_the_store() {
     let mut sim = started(Simulation::new(SEED, 3, |_, node| node.actor(ledgers())));
     sim.run_on(1, |node| async move {
         let spawn = |name| {
-            node.spawn::<Ledger>(0)
+            node.spawn_global::<Ledger>(0)
                 .name(name)
                 .placement(Placement::Local)
         };
@@ -208,7 +208,7 @@ fn relocatable_durable_actor_leaves_a_node_without_the_store() {
     sim.cut_store(1);
     let fault = sim.elapsed();
     sim.run_on(0, |node| async move {
-        let ledger = node.lookup::<Ledger>("moving").await.unwrap();
+        let ledger = node.lookup_global::<Ledger>("moving").await.unwrap();
         let add = || ledger.add().idempotency_key("second").timeout(SECOND);
         let mut retries = tokio::time::interval(SECOND / 10);
         while let Err(error) = add().await {
@@ -217,13 +217,13 @@ fn relocatable_durable_actor_leaves_a_node_without_the_store() {
         }
         assert_eq!(add().await, Ok(2));
         for name in ["a", "b", "c"] {
-            node.spawn::<Ledger>(0).name(name).await.unwrap();
+            node.spawn_global::<Ledger>(0).name(name).await.unwrap();
         }
     });
     assert!(sim.elapsed() - fault < 20 * SECOND);
     sim.heal();
     sim.run_on(0, |node| async move {
-        let ledger = node.lookup::<Ledger>("fixed").await.unwrap();
+        let ledger = node.lookup_global::<Ledger>("fixed").await.unwrap();
         assert_eq!(ledger.add().await, Ok(1));
     });
 }

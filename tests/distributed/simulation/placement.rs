@@ -65,7 +65,10 @@ fn strategies_select_the_node() {
             ),
             (vec!["gpu"], Some("1"))
         );
-        let spawn = |placement| node.spawn::<Worker>(String::new()).placement(placement);
+        let spawn = |placement| {
+            node.spawn_global::<Worker>(String::new())
+                .placement(placement)
+        };
         for (placement, count, expected) in [
             (Placement::RoundRobin, 3, &[0, 1, 2][..]),
             (Placement::Local, 3, &[0]),

@@ -128,7 +128,7 @@ fn members_call_private_handlers_wherever_they_run() {
     let mut sim = Simulation::new(seed(), 3, |_, node| hosting(node));
     sim.start_all();
     sim.run_on(0, |node| async move {
-        node.spawn::<Clock>(()).name("clock").await.unwrap();
+        node.spawn_global::<Clock>(()).name("clock").await.unwrap();
     });
     for from in 0..3 {
         sim.run_on(from, move |node| async move {
@@ -139,7 +139,7 @@ fn members_call_private_handlers_wherever_they_run() {
                 assert_eq!(till.add(1).await, Ok(before + 1));
                 for _ in 0..2 {
                     let keyed = till.add(1).idempotency_key(from.to_string());
-                    assert_eq!(keyed.check_arguments().await, Ok(before + 2));
+                    assert_eq!(keyed.await, Ok(before + 2));
                 }
                 let both = node.transaction((till.add(1), other.add(0)));
                 assert_eq!(both.await, Ok((before + 3, 0)));
@@ -189,7 +189,7 @@ async fn clients_cannot_call_private_handlers() {
     };
     let first = member().start().await.unwrap();
     let addr = first.cluster().local_node().addr;
-    first.spawn::<Clock>(()).name("clock").await.unwrap();
+    first.spawn_global::<Clock>(()).name("clock").await.unwrap();
     first.system().spawn(Clock).name("own").await.unwrap();
     let pool = Router::<Clock>::pool(first.system()).name("pool").size(1);
     let _pool = pool.spawn_with(|| Clock).await.unwrap();
@@ -230,7 +230,7 @@ async fn clients_cannot_call_private_handlers() {
 async fn one_node_reports_calls_that_cannot_leave_it() {
     let node = hosting(Node::builder("tills")).store(MemoryStore::new());
     let node = node.start().await.unwrap();
-    let clock = node.spawn::<Clock>(()).name("clock").await.unwrap();
+    let clock = node.spawn_global::<Clock>(()).name("clock").await.unwrap();
     let warnings = Warnings::capture();
     let till = node.grain::<Till>(1);
     till.call_self().await.unwrap();

@@ -161,11 +161,11 @@ pub async fn load(node: Node, is_strict: bool, now: impl Fn() -> i64, record: im
                 }
                 (NAMED, None) => {
                     let _ = node
-                        .spawn::<Named>(key)
+                        .spawn_global::<Named>(key)
                         .name("register")
                         .relocatable()
                         .await;
-                    named = node.lookup::<Named>("register").await.ok();
+                    named = node.lookup_global::<Named>("register").await.ok();
                     continue;
                 }
                 (NAMED, Some(named)) => NamedRef::call(named, write).timeout(2 * SECOND).await,

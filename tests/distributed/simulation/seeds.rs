@@ -41,10 +41,6 @@ fn node_seeds(node: NodeBuilder, seeds: &[usize]) -> NodeBuilder {
     node.seeds(addresses(seeds))
 }
 
-fn cluster_seeds(node: NodeBuilder, seeds: &[usize]) -> NodeBuilder {
-    node.cluster(|cluster| cluster.seeds(addresses(seeds)))
-}
-
 /// Returns the distinct ways to assign the three addresses to the nodes of `lists`.
 fn placements(lists: [&[usize]; 3]) -> BTreeSet<Lists> {
     let place = |order: [usize; 3]| {
@@ -106,14 +102,9 @@ fn check(lists: [&[usize]; 3], configure: Configure, gap: Duration) {
     }
 }
 
-fn check_both_builders(lists: [&[usize]; 3]) {
-    check(lists, node_seeds, START_GAP);
-    check(lists, cluster_seeds, START_GAP);
-}
-
 #[test]
 fn seedless_node_founds_for_its_joiners() {
-    check_both_builders([&[], &[0], &[0]]);
+    check([&[], &[0], &[0]], node_seeds, START_GAP);
 }
 
 #[test]
@@ -123,27 +114,27 @@ fn seedless_node_founds_for_late_and_early_joiners() {
 
 #[test]
 fn node_that_is_its_own_seed_founds() {
-    check_both_builders([&[0], &[0], &[0]]);
+    check([&[0], &[0], &[0]], node_seeds, START_GAP);
 }
 
 #[test]
 fn each_node_names_the_previous_one() {
-    check_both_builders([&[], &[0], &[1]]);
+    check([&[], &[0], &[1]], node_seeds, START_GAP);
 }
 
 #[test]
 fn every_node_names_all() {
-    check_both_builders([&[0, 1, 2]; 3]);
+    check([&[0, 1, 2]; 3], node_seeds, START_GAP);
 }
 
 #[test]
 fn only_the_founder_names_all() {
-    check_both_builders([&[0, 1, 2], &[0], &[0]]);
+    check([&[0, 1, 2], &[0], &[0]], node_seeds, START_GAP);
 }
 
 #[test]
 fn seedless_node_and_a_majority_of_seeds_found_only_once() {
-    check_both_builders([&[], &[0, 1, 2], &[0, 1, 2]]);
+    check([&[], &[0, 1, 2], &[0, 1, 2]], node_seeds, START_GAP);
 }
 
 #[test]
@@ -189,20 +180,17 @@ fn seedless_node_founds_again_from_data_directories() {
 
 #[test]
 fn nodes_that_name_only_others_found_nothing() {
-    for configure in [node_seeds, cluster_seeds] {
-        for lists in placements([&[1], &[2], &[0]]) {
-            let mut sim = simulation(&lists, configure);
-            (0..3).for_each(|node| sim.start(node));
-            sim.run_for(9 * SECOND);
-            for (node, seeds) in lists.iter().enumerate() {
-                let error = sim.start_error(node);
-                let Some(NodeError::Join(JoinError::NoSeedAnswered { tried, .. })) =
-                    error.as_deref()
-                else {
-                    panic!("seeds {lists:?}, node {node}: {error:?}");
-                };
-                assert_eq!(*tried, addresses(seeds));
-            }
+    for lists in placements([&[1], &[2], &[0]]) {
+        let mut sim = simulation(&lists, node_seeds);
+        (0..3).for_each(|node| sim.start(node));
+        sim.run_for(9 * SECOND);
+        for (node, seeds) in lists.iter().enumerate() {
+            let error = sim.start_error(node);
+            let Some(NodeError::Join(JoinError::NoSeedAnswered { tried, .. })) = error.as_deref()
+            else {
+                panic!("seeds {lists:?}, node {node}: {error:?}");
+            };
+            assert_eq!(*tried, addresses(seeds));
         }
     }
 }

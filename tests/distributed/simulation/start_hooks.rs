@@ -7,11 +7,11 @@ use std::future::pending;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use akt::Node;
 use akt::cron::Cron;
 use akt::prelude::*;
 use akt::stream::Source;
 use akt::testkit::sim::Simulation;
-use akt::{Defaults, Node};
 use akt_tests::support::quiet_planned_panics;
 use futures_util::{Stream, stream};
 
@@ -92,13 +92,6 @@ impl Thing {
 
     fn prevents_passivation(self) -> bool {
         matches!(self, Self::Pipe | Self::DeferredReply)
-    }
-
-    fn outlives_its_actor_in_v1(self) -> bool {
-        matches!(
-            self,
-            Self::ScheduleForAnother | Self::DelayedMessage | Self::EventsForAnother
-        )
     }
 }
 
@@ -380,14 +373,14 @@ struct Scenario {
 }
 
 impl Scenario {
-    fn new(end: End, defaults: Defaults, things: Vec<Thing>) -> Self {
+    fn new(end: End, things: Vec<Thing>) -> Self {
         quiet_planned_panics();
         let tally = Tally::default();
         let shared = tally.clone();
         let moves = matches!(end, End::Move | End::LostLease);
         let mut sim = Simulation::new(seed(), if moves { NODES } else { 1 }, move |_, node| {
             let tally = shared.clone();
-            let node = node.defaults(defaults).data_dir("data");
+            let node = node.data_dir("data");
             node.grain_with(move |_: &u64| Owner {
                 changes: 0,
                 tally: tally.clone(),
@@ -426,12 +419,7 @@ impl Scenario {
         all.filter(|node| self.sim.node(*node).is_some()).collect()
     }
 
-    fn assert_live(&mut self, expected: impl Fn(Thing) -> u32) {
-        for node in self.nodes() {
-            // Under V1, a schedule notices only at a tick or a lookup that its target has stopped.
-            self.sim
-                .run_on(node, |node| async move { node.system().scheduler().list() });
-        }
+    fn assert_live(&self, expected: impl Fn(Thing) -> u32) {
         for thing in self.things.iter().filter(|thing| thing.is_countable()) {
             let live = self.tally.of(*thing).live;
             assert_eq!(live, expected(*thing), "{thing:?}, {:?}", self.end);
@@ -517,16 +505,8 @@ impl Scenario {
     }
 }
 
-fn check(end: End, defaults: Defaults) {
-    let mut things = THINGS.to_vec();
-    if defaults == Defaults::V1 && !matches!(end, End::Panic | End::Abort) {
-        things.retain(|thing| !thing.outlives_its_actor_in_v1());
-    }
-    if defaults == Defaults::V1 {
-        // `restart_keeps_an_earlier_delayed_message_under_v1` covers it.
-        things.retain(|thing| *thing != Thing::DelayedMessage);
-    }
-    let mut scenario = Scenario::new(end, defaults, things);
+fn check(end: End) {
+    let mut scenario = Scenario::new(end, THINGS.to_vec());
     scenario.assert_one_of_each(0);
     for node in 0..NODES {
         scenario.end_instances(node);
@@ -540,16 +520,14 @@ fn check(end: End, defaults: Defaults) {
         assert_eq!(was_replaced, !stays, "{thing:?}, {end:?}");
     }
     scenario.for_each_grain(0, |_, owner| async move { owner.stop() });
-    scenario
-        .assert_live(|thing| (defaults == Defaults::V1 && thing.outlives_its_actor_in_v1()).into());
+    scenario.assert_live(|_| 0);
 }
 
 macro_rules! table {
     ($($test:ident: $end:ident,)*) => {$(
         #[test]
         fn $test() {
-            check(End::$end, Defaults::V2);
-            check(End::$end, Defaults::V1);
+            check(End::$end);
         }
     )*};
 }
@@ -562,13 +540,6 @@ table! {
     one_of_each_after_lost_leases: LostLease,
     one_of_each_after_stops: Stop,
     one_of_each_after_kills: Kill,
-}
-
-#[test]
-fn restart_keeps_an_earlier_delayed_message_under_v1() {
-    let mut scenario = Scenario::new(End::Panic, Defaults::V1, vec![Thing::DelayedMessage]);
-    scenario.end_instances(0);
-    scenario.assert_live(|_| 2);
 }
 
 /// Adds up a log of ten entries, from the position in its state.
@@ -642,27 +613,25 @@ fn frequent_aborts_neither_delay_nor_repeat_ticks() {
         Thing::CronSchedule,
         Thing::NamedSchedule,
     ];
-    for defaults in [Defaults::V1, Defaults::V2] {
-        for thing in things {
-            let Scenario { mut sim, tally, .. } = Scenario::new(End::Abort, defaults, vec![]);
-            sim.run_on(0, move |node| async move {
-                let owner = node.grain::<Owner>(thing.key());
-                let mut ticks = tokio::time::interval(SECOND / 5);
-                for _ in 0..=50 {
-                    ticks.tick().await;
-                    node.transaction(owner.decline()).await.unwrap_err();
-                }
-            });
-            let counts = tally.of(thing);
-            assert!(counts.starts > 50, "{thing:?}: {counts:?}");
-            assert!((9..=11).contains(&counts.messages), "{thing:?}: {counts:?}");
-        }
+    for thing in things {
+        let Scenario { mut sim, tally, .. } = Scenario::new(End::Abort, vec![]);
+        sim.run_on(0, move |node| async move {
+            let owner = node.grain::<Owner>(thing.key());
+            let mut ticks = tokio::time::interval(SECOND / 5);
+            for _ in 0..=50 {
+                ticks.tick().await;
+                node.transaction(owner.decline()).await.unwrap_err();
+            }
+        });
+        let counts = tally.of(thing);
+        assert!(counts.starts > 50, "{thing:?}: {counts:?}");
+        assert!((9..=11).contains(&counts.messages), "{thing:?}: {counts:?}");
     }
 }
 
 #[test]
 fn abort_drops_only_the_stream_that_its_handler_attached() {
-    let Scenario { mut sim, tally, .. } = Scenario::new(End::Abort, Defaults::V2, vec![]);
+    let Scenario { mut sim, tally, .. } = Scenario::new(End::Abort, vec![]);
     sim.run_on(0, |node| async move {
         let owner = node.grain::<Owner>(Thing::Timer.key());
         owner.attach("kept".into(), true).await.unwrap();

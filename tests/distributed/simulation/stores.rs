@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use akt::Defaults;
 use akt::grain::NotReady;
 use akt::persistence::encryption::{Encryption, KeyStore, MasterKey, MemoryKeyStore, StoredKey};
 use akt::persistence::store::{EntityId, StoreFuture};
@@ -19,7 +18,8 @@ const ERROR: &str = "another cluster hosts `Meter` on the same store";
 fn clusters_with_the_same_name_report_each_other() {
     let warnings = Warnings::capture();
     let mut sim = Simulation::new(seed(), 2, |_, node| {
-        node.seeds(Vec::<String>::new()).grain::<Meter>()
+        let node = node.seeds(Vec::<String>::new()).exclusive_store(false);
+        node.grain::<Meter>()
     });
     sim.start(0);
     sim.start(1);
@@ -33,9 +33,7 @@ fn clusters_with_the_same_name_report_each_other() {
 #[test]
 fn partition_and_restarts_are_not_another_cluster() {
     let warnings = Warnings::capture();
-    let mut sim = Simulation::new(seed(), 3, |_, node| {
-        node.data_dir("data").grain::<Meter>().exclusive_store(true)
-    });
+    let mut sim = Simulation::new(seed(), 3, |_, node| node.data_dir("data").grain::<Meter>());
     sim.start_all();
     sim.partition(&[2]);
     sim.run_for(25 * SECOND);
@@ -96,11 +94,13 @@ fn crashed_cluster_restarts_at_its_own_or_at_other_addresses() {
 }
 
 /// Node 3 has no seeds, so it is a cluster of its own.
-fn cluster_and_stray(stray_defaults: Defaults) -> Simulation {
+fn cluster_and_stray(is_stray_exclusive: bool) -> Simulation {
     let mut sim = Simulation::new(seed(), 5, move |index, node| {
         let node = node.grain::<Meter>();
         match index {
-            3 => node.defaults(stray_defaults).seeds(Vec::<String>::new()),
+            3 => node
+                .exclusive_store(is_stray_exclusive)
+                .seeds(Vec::<String>::new()),
             _ => node,
         }
     });
@@ -110,8 +110,8 @@ fn cluster_and_stray(stray_defaults: Defaults) -> Simulation {
 
 #[test]
 fn members_join_and_restart_while_another_cluster_is_refused_or_running() {
-    for stray_defaults in [Defaults::V1, Defaults::V2] {
-        let mut sim = cluster_and_stray(stray_defaults);
+    for is_stray_exclusive in [false, true] {
+        let mut sim = cluster_and_stray(is_stray_exclusive);
         for node in [4, 0, 1, 2] {
             sim.start(3);
             sim.run_for(3 * SECOND);
@@ -121,7 +121,7 @@ fn members_join_and_restart_while_another_cluster_is_refused_or_running() {
                 _ => sim.shutdown(node),
             }
             start(&mut sim, &[node]);
-            if stray_defaults == Defaults::V2 {
+            if is_stray_exclusive {
                 assert_refused(&mut sim, 3);
             }
         }
@@ -131,7 +131,7 @@ fn members_join_and_restart_while_another_cluster_is_refused_or_running() {
 #[test]
 fn cluster_restarts_while_one_of_its_members_is_cut_off() {
     for isolated in [2, 4] {
-        let mut sim = cluster_and_stray(Defaults::V2);
+        let mut sim = cluster_and_stray(true);
         start(&mut sim, &[4]);
         sim.partition(&[isolated]);
         let mut others = vec![0, 1, 2, 4];

@@ -12,6 +12,9 @@ use akt_tests::support::{Latch, Wait, threads};
 use crate::admin::fixtures::{Api, TOKEN};
 use crate::admin::http::{eventually, send};
 
+/// The number of connections that the admin server keeps open.
+const CONNECTIONS_MAX: usize = 256;
+
 fn probes(address: SocketAddr) -> Option<String> {
     let probe = |path| {
         let response = send(address, &format!("GET /{path}"), &[], "").ok()?;
@@ -87,9 +90,7 @@ fn idle_connections_make_way_for_a_probe() {
     let node = runtime.wait(node.start()).unwrap();
     let address = node.admin().unwrap().local_addr().unwrap();
     let connect = |_| std::net::TcpStream::connect(address).unwrap();
-    let idle: Vec<_> = (0..akt::base::limits::ADMIN_CONNECTIONS)
-        .map(connect)
-        .collect();
+    let idle: Vec<_> = (0..CONNECTIONS_MAX).map(connect).collect();
     assert_eq!(send(address, "GET /live", &[], "").unwrap().status, 200);
     // Only the oldest is closed, so the probe did not wait for them to time out.
     let is_open = |stream: &&std::net::TcpStream| {

@@ -7,12 +7,14 @@ use akt::actor::{
     Protocol, RejectedCall, RemoteNo, Signal, Slot, Step, TypedRef, Unsent, WireProtocol,
     local_only,
 };
-use akt::base::limits::METRIC_SERIES;
 use akt::system::ActorSystem;
 use akt::telemetry::Metrics;
 use akt_tests::support::until;
 
 use crate::telemetry::fixtures::number;
+
+/// The number of handlers that get their own metrics.
+const METRIC_SERIES: usize = 2048;
 
 struct Named(&'static str);
 

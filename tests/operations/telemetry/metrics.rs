@@ -1,7 +1,6 @@
 //! The metrics of a plain actor system.
 
 use akt::actor::MessageContext;
-use akt::base::limits::METRIC_INLINE_SCAN;
 use akt::prelude::*;
 use akt::telemetry::{Metrics, Value};
 use akt_tests::support::Wait;
@@ -9,6 +8,9 @@ use akt_tests::support::*;
 
 use crate::ALLOCATOR;
 use crate::telemetry::fixtures::*;
+
+/// The number of actors up to which a scrape counts them itself.
+const METRIC_INLINE_SCAN: u64 = 20_000;
 
 #[test]
 fn every_message_is_counted_once() {

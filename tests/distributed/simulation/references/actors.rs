@@ -1,4 +1,4 @@
-//! The targets of the table. `.ci/compat` also builds this file against akt 0.1.3.
+//! The targets of the table.
 
 use std::convert::Infallible;
 
@@ -124,7 +124,7 @@ impl Host {
 
     #[handler]
     pub async fn create_name(&mut self, name: String) {
-        let spawn = self.node.spawn::<Plain>(0).name(name);
+        let spawn = self.node.spawn_global::<Plain>(0).name(name);
         spawn
             .placement(Placement::Local)
             .await

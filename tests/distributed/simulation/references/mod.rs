@@ -141,7 +141,7 @@ fn references_follow_their_targets_through_a_rolling_restart_and_a_crash() {
         _ => register(builder),
     });
     sim.run_on(OTHER, |node| {
-        node.spawn::<Plain>(0)
+        node.spawn_global::<Plain>(0)
             .name("moving")
             .relocatable()
             .into_future()
@@ -190,10 +190,10 @@ fn references_follow_their_targets_through_a_rolling_restart_and_a_crash() {
     // The watchers see the failure although a new actor has the name by the time they look.
     sim.pause(OTHER);
     sim.run_on(HOST, |node| async move {
-        let name = node.lookup::<Plain>("moving").await.unwrap();
+        let name = node.lookup_global::<Plain>("moving").await.unwrap();
         name.crash().await.unwrap();
         name.stopped().await;
-        node.spawn::<Plain>(0).name("moving").await.unwrap();
+        node.spawn_global::<Plain>(0).name("moving").await.unwrap();
     });
     sim.resume(OTHER);
     assert_eq!(
@@ -243,7 +243,7 @@ fn client_without_permission_can_only_call_and_inspect() {
         let identity = Identity::development_client("simulation", "web").unwrap();
         let client = connect(node.clone(), identity).await;
         let remote = client.remote();
-        node.spawn::<Plain>(0).name("name").await.unwrap();
+        node.spawn_global::<Plain>(0).name("name").await.unwrap();
         let name = client.lookup_global::<Plain>("name").await.unwrap();
         name.add(1).await.unwrap();
         name.restart().unwrap();

@@ -122,7 +122,7 @@ impl Caller {
     pub async fn lookup(&self, name: &str) -> Outcome<PlainRef> {
         Ok(match &self.client {
             Some(client) => client.lookup_global::<Plain>(name).await?,
-            None => self.node.lookup::<Plain>(name).await?,
+            None => self.node.lookup_global::<Plain>(name).await?,
         })
     }
 
