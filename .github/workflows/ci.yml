@@ -104,7 +104,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # `.ci/compat` builds the released commits.
+          # `.ci/compat` builds the latest release.
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/setup
