@@ -98,6 +98,7 @@ impl Saga for Checkout {
     const NAME: &'static str = "checkout.Checkout";
     // An order's ID is never reused, so the provider recognizes it even after a restore.
     const STABLE_KEYS: bool = true;
+    const SHA256_KEYS: bool = true;
     // An operator can decide too, with `akt sagas signal`.
     const SIGNALS: &'static [SignalType] = &[SignalType::of::<Decision>()];
     type Output = ();

@@ -12,7 +12,7 @@
 //! ```
 #![expect(clippy::print_stdout, unreachable_pub, reason = "example program")]
 
-use akt::{Defaults::V2, prelude::*};
+use akt::prelude::*;
 
 #[actor]
 struct Account(u64);
@@ -33,7 +33,7 @@ impl Account {
 
 #[akt::main]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let system = ActorSystem::builder("bank").defaults(V2).start()?;
+    let system = ActorSystem::builder("bank").start()?;
     let account = system.spawn(Account(0)).await?;
     account.deposit(100).tell()?; // tell: does not wait for a reply
     println!("{}", account.withdraw(30).await?); // ask: prints 70

@@ -9,12 +9,12 @@ const PASSWORD_ROUNDS: NonZeroU32 = NonZeroU32::new(210_000).unwrap();
 
 pub fn random_id() -> String {
     let random = ring::rand::generate::<[u8; 16]>(&SystemRandom::new());
-    hex(&random.expect("the system has random numbers").expose())
+    hex::encode(random.expect("the system has random numbers").expose())
 }
 
 /// Returns the first 128 bits of the SHA-256 hash.
 pub fn hash(text: &str) -> String {
-    let mut hash = hex(digest::digest(&digest::SHA256, text.as_bytes()).as_ref());
+    let mut hash = hex::encode(digest::digest(&digest::SHA256, text.as_bytes()));
     hash.truncate(32);
     hash
 }
@@ -35,7 +35,7 @@ pub async fn hash_password(password: String, salt: String) -> String {
             password.as_bytes(),
             &mut hash,
         );
-        hex(&hash)
+        hex::encode(hash)
     });
     hashing.await.expect("hashing does not panic")
 }
@@ -44,9 +44,5 @@ pub async fn hash_password(password: String, salt: String) -> String {
 #[allow(dead_code, reason = "the tutorial first calls it in chapter 4")]
 pub fn sign(secret: &str, body: &[u8]) -> String {
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
-    hex(hmac::sign(&key, body).as_ref())
-}
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(hmac::sign(&key, body))
 }

@@ -14,9 +14,9 @@ mod user;
 use std::env;
 use std::error::Error;
 
+use akt::Node;
 use akt::http::Api;
 use akt::node::NodeBuilder;
-use akt::{Defaults, Node};
 use axum::Router;
 use axum::response::Html;
 use axum::routing::get;
@@ -27,13 +27,9 @@ use crate::payment::RequestPayment;
 use crate::show::Show;
 use crate::user::User;
 
-/// The version of akt's default behaviors, for the service and its tests.
-const DEFAULTS: Defaults = Defaults::V2;
-
 /// Registers the service's grains, sagas and tasks.
 fn builder() -> NodeBuilder {
     Node::builder("service")
-        .defaults(DEFAULTS)
         .grain::<Show>()
         .grain::<User>()
         .grain::<Order>()

@@ -129,8 +129,7 @@ mod tests {
 
     #[test]
     fn only_the_owner_reads_an_order() {
-        let builder = TestKit::builder().defaults(crate::DEFAULTS);
-        let builder = builder.task::<RequestPayment>();
+        let builder = TestKit::builder().task::<RequestPayment>();
         builder.grain::<Order>().run(async |kit| {
             let order = kit.grain::<Order>("first".into());
             assert!(Caller::anonymous().scope(order.details()).await.is_err());

@@ -75,8 +75,7 @@ mod tests {
 
     #[test]
     fn a_late_payment_does_not_take_the_seat_of_another_order() {
-        let builder = TestKit::builder().defaults(crate::DEFAULTS);
-        let builder = builder.grain::<Show>().grain::<Order>();
+        let builder = TestKit::builder().grain::<Show>().grain::<Order>();
         builder.task::<RequestPayment>().run(async |kit| {
             let show = kit.grain::<Show>("hamlet".into());
             let order = kit.grain::<Order>("late".into());

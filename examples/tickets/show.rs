@@ -87,8 +87,7 @@ mod tests {
 
     #[test]
     fn a_hold_lasts_five_minutes() {
-        let builder = TestKit::builder().defaults(crate::DEFAULTS);
-        builder.grain::<Show>().run(async |kit| {
+        TestKit::builder().grain::<Show>().run(async |kit| {
             let show = kit.grain::<Show>("hamlet".into());
             show.open(3).await.unwrap();
             show.hold(2, "first".into()).await.unwrap();

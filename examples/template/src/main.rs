@@ -5,9 +5,9 @@ mod stock;
 use std::env;
 use std::error::Error;
 
+use akt::Node;
 use akt::http::Api;
 use akt::node::NodeBuilder;
-use akt::{Defaults, Node};
 use axum::Router;
 use axum::response::Html;
 use axum::routing::get;
@@ -15,12 +15,9 @@ use tokio::net::TcpListener;
 
 use crate::stock::Stock;
 
-/// The version of akt's default behaviors, for the service and its tests.
-const DEFAULTS: Defaults = Defaults::V2;
-
 /// Registers the service's grains, sagas and tasks.
 fn builder() -> NodeBuilder {
-    Node::builder("service").defaults(DEFAULTS).grain::<Stock>()
+    Node::builder("service").grain::<Stock>()
 }
 
 #[akt::main]

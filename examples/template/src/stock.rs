@@ -84,8 +84,7 @@ mod tests {
 
     #[test]
     fn reservation_expires_unless_it_is_bought() {
-        let builder = TestKit::builder().defaults(crate::DEFAULTS);
-        builder.grain::<Stock>().run(async |kit| {
+        TestKit::builder().grain::<Stock>().run(async |kit| {
             let tea = kit.grain::<Stock>("tea".to_owned());
             tea.restock(5).await.unwrap();
             let bought = tea.reserve(2).await.unwrap();

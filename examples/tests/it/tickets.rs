@@ -93,8 +93,7 @@ impl Shop {
     fn pay(&self, order: &str, secret: &str) -> u16 {
         let body = json!({ "order": order }).to_string();
         let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
-        let tag = hmac::sign(&key, body.as_bytes());
-        let signature: String = tag.as_ref().iter().map(|it| format!("{it:02x}")).collect();
+        let signature = hex::encode(hmac::sign(&key, body.as_bytes()));
         let headers = format!("Signature: {signature}\r\n");
         self.send("POST", "webhook", &headers, &body).status
     }
