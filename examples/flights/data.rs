@@ -110,7 +110,8 @@ impl Flights {
             let rows = ArchiveRows::new(path, archive, limit)?;
             return Ok(Self::Archive(Box::new(rows)));
         }
-        let mut rows = import::parse(path, &input::decode(bytes, FILE_NAME).map_err(failed)?)?;
+        let text = input::decode(bytes, FILE_NAME).map_err(failed)?;
+        let mut rows = import::parse(path, text.as_bytes())?;
         if let Some(limit) = limit {
             rows.truncate(usize::try_from(limit).unwrap_or(usize::MAX));
         }

@@ -15,7 +15,7 @@ const HEADER_SEARCH_LINES: usize = 100;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TableError {
     /// No line names any required column.
-    #[error("no CSV header found; expected the columns {}, separated by commas, semicolons or tabs", REQUIRED.join(", "))]
+    #[error("no CSV header found; expected the columns {}, separated by commas, semicolons or tabs, in UTF-8 or in UTF-16 with a byte order mark", REQUIRED.join(", "))]
     NoHeader,
     /// The header lacks these columns.
     #[error("missing columns: {}", .0.join(", "))]
@@ -242,6 +242,7 @@ mod tests {
             plain.replace("T10:00:00Z", "T15:30:00+05:30"),
             plain.replace("T10:00:00Z", " 05:00:00"),
             plain.replacen('\n', ",\n", 1),
+            format!("Fl\u{fffd}ge\n{plain}"),
             format!("\"Flights; 2013\norigin,New York\n\n{plain}"),
             each_line(|line| format!("\"{}\"", line.replace(',', "\",\""))),
             each_line(|line| line.rsplit(',').collect::<Vec<_>>().join(",")),
@@ -296,6 +297,10 @@ mod tests {
                     .replace(',', ";")
                     .replace("1400", "1,400"),
                 "line 2: column distance: invalid value \"1,400\"",
+            ),
+            (
+                format!("{HEADER}\n{}", row_with("distance", "1\u{fffd}400")),
+                "line 2: column distance: invalid text encoding",
             ),
             (format!("{HEADER},Dest"), "duplicate column dest"),
             (

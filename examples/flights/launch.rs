@@ -9,6 +9,8 @@ use std::net::SocketAddr;
 use std::process::ExitStatus;
 use std::time::Duration;
 
+use indicatif::HumanCount;
+
 use crate::args::Args;
 use crate::child::{Event, Nodes};
 use crate::interrupt::Interrupt;
@@ -16,9 +18,9 @@ use crate::node;
 use crate::orders::{Order, Report, Secret};
 use crate::progress::Progress;
 use crate::replay::{ReplayError, Replayed};
-use crate::table::grouped;
 
-/// The seed node, which also reads the flights.
+/// The only seed, which also reads the flights. It alone is a majority of the seeds, so it forms the
+/// cluster, and the other nodes can only join it. `--chaos` never kills it.
 const FIRST: u16 = 1;
 /// Timeout for all nodes to become ready.
 const READY: Duration = Duration::from_secs(30);
@@ -131,7 +133,7 @@ impl Serving {
 pub(crate) async fn replay(
     args: &Args,
     total: u64,
-    progress: &mut Progress,
+    progress: &Progress,
     mut interrupt: Interrupt,
 ) -> Result<(Replayed, Option<Serving>), ReplayError> {
     let folder = (args.chaos && args.store.is_none())
@@ -183,9 +185,9 @@ impl Coordinator<'_> {
     async fn coordinate(
         &mut self,
         total: u64,
-        progress: &mut Progress,
+        progress: &Progress,
     ) -> Result<Replayed, LaunchError> {
-        progress.note(&format!("starting {} nodes", self.args.nodes));
+        progress.note(format!("starting {} nodes", self.args.nodes));
         let mut waiting: BTreeSet<u16> = (1..=self.args.nodes).collect();
         match tokio::time::timeout(READY, self.gather(&mut waiting, progress)).await {
             Ok(gathered) => gathered?,
@@ -209,16 +211,16 @@ impl Coordinator<'_> {
         }
     }
 
-    /// Forms the cluster: the first node binds its port, then the others join it.
+    /// Forms the cluster: the first node starts, then the others join it.
     async fn gather(
         &mut self,
         waiting: &mut BTreeSet<u16>,
-        progress: &mut Progress,
+        progress: &Progress,
     ) -> Result<(), LaunchError> {
         self.join(FIRST).await;
         while !waiting.is_empty() {
             match self.heard().await? {
-                (FIRST, Report::Bound(addr)) => {
+                (FIRST, Report::Started(addr)) => {
                     self.seed = Some(addr);
                     for number in FIRST + 1..=self.args.nodes {
                         self.join(number).await;
@@ -241,7 +243,7 @@ impl Coordinator<'_> {
         self.nodes.order(number, &order).await;
     }
 
-    async fn run(&mut self, progress: &mut Progress) -> Result<Replayed, LaunchError> {
+    async fn run(&mut self, progress: &Progress) -> Result<Replayed, LaunchError> {
         self.nodes.order(FIRST, &Order::Replay).await;
         loop {
             match self.heard().await? {
@@ -254,7 +256,7 @@ impl Coordinator<'_> {
                     self.nodes.kill(number).await;
                     progress.print(&format!(
                         "killed node {number} (-9) after {} flights",
-                        grouped(after_rows)
+                        HumanCount(after_rows)
                     ));
                 }
                 (FIRST, Report::Recovered { number, after }) => {

@@ -19,7 +19,7 @@
 //! | [`orders`] | the control protocol between launcher and nodes |
 //! | [`interrupt`] | Ctrl-C |
 //! | [`mod@reference`], [`verify`] | `--verify` |
-//! | [`names`], [`table`], [`report`], [`progress`] | terminal output |
+//! | [`names`], [`report`], [`progress`] | terminal output |
 //! | [`json`] | JSON output |
 //! | [`run`] | the top-level sequence |
 //! | `contracts` | the wire schema test |
@@ -56,7 +56,6 @@ mod replay;
 mod report;
 mod row;
 mod run;
-mod table;
 mod tally;
 mod verify;
 

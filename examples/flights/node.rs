@@ -9,14 +9,13 @@ use std::process::{self, ExitCode};
 use std::thread;
 use std::time::Duration;
 
+use akt::Node;
 use akt::actor::ActorSpec;
-use akt::admin::{Admin, AdminError};
-use akt::cluster::{Cluster, JoinError, Member, MemberEvent, TooFewMembers};
-use akt::grain::{Grains, GrainsError};
-use akt::persistence::{StoreError, StoreSource};
+use akt::admin::{Admin, AdminBuilder};
+use akt::cluster::{Cluster, ClusterBuilder, Member, MemberEvent, TooFewMembers};
+use akt::node::NodeBuilder;
 use akt::prelude::*;
-use akt::remote::{Identity, IdentityError, LookupError, Remote, RemoteError};
-use akt::system::SystemError;
+use akt::remote::{Identity, IdentityError, LookupError, RemoteError};
 use akt::wire::{KeyBytes, stable_id};
 use tokio::sync::mpsc;
 
@@ -27,7 +26,7 @@ use crate::desk::{self, Desk, DeskRef};
 use crate::durable;
 use crate::grains::{Aircraft, Airport, Carrier};
 use crate::orders::{Order, Report, Secret};
-use crate::progress::{PAUSE, Stopwatch};
+use crate::progress::{self, Stopwatch};
 use crate::reader::{self, ReadError};
 use crate::replay::Replayed;
 use crate::row::Scheduled;
@@ -52,9 +51,6 @@ pub(crate) enum NodeError {
     /// The runtime did not start.
     #[error("cannot start: {0}")]
     Runtime(#[source] io::Error),
-    /// The actor system did not start.
-    #[error(transparent)]
-    System(#[from] SystemError),
     /// The port cannot be used.
     #[error("cannot bind UDP port {}: {why}; choose another --port, or omit it to use any free ports", addr.port())]
     Port {
@@ -63,24 +59,15 @@ pub(crate) enum NodeError {
         /// The error from the operating system.
         why: io::Error,
     },
-    /// Remoting did not start for another reason.
+    /// The node did not start for another reason.
     #[error(transparent)]
-    Remote(RemoteError),
+    Start(akt::node::NodeError),
     /// The secret is not a valid passphrase.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The dashboard did not start.
-    #[error(transparent)]
-    Admin(#[from] AdminError),
-    /// No seed node responded.
-    #[error(transparent)]
-    Join(#[from] JoinError),
     /// Not all nodes became members.
     #[error(transparent)]
     Members(#[from] TooFewMembers),
-    /// The grain runtime did not start.
-    #[error(transparent)]
-    Grains(#[from] GrainsError),
     /// The desk actor did not start.
     #[error("cannot spawn the desk actor: {0}")]
     Desk(#[from] SpawnError),
@@ -96,15 +83,9 @@ pub(crate) enum NodeError {
     /// Collecting the result failed.
     #[error(transparent)]
     Collect(#[from] CollectError),
-    /// The store cannot be opened.
-    #[error(transparent)]
-    Store(#[from] StoreError),
     /// A call to a durable grain kept failing.
     #[error("a call to a grain failed: {0}")]
     Call(AskError),
-    /// A call to a durable grain did not end.
-    #[error("a grain did not reply within {0:?}")]
-    NoReply(Duration),
     /// A member stopped responding.
     #[error("{} is not responding: {why}", name(*number))]
     Silent {
@@ -121,11 +102,13 @@ pub(crate) enum NodeError {
     Order(&'static str),
 }
 
-impl From<RemoteError> for NodeError {
-    fn from(error: RemoteError) -> Self {
+impl From<akt::node::NodeError> for NodeError {
+    fn from(error: akt::node::NodeError) -> Self {
         match error {
-            RemoteError::Bind { addr, source } => Self::Port { addr, why: source },
-            error => Self::Remote(error),
+            akt::node::NodeError::Remote(RemoteError::Bind { addr, source }) => {
+                Self::Port { addr, why: source }
+            }
+            error => Self::Start(error),
         }
     }
 }
@@ -135,19 +118,20 @@ pub(crate) fn name(number: u16) -> String {
     format!("node {number}")
 }
 
-/// Spawns the node's desk and registers the three grain types.
-pub(crate) async fn start_grains(
-    system: &ActorSystem,
-    cluster: &Cluster,
-    number: u16,
-) -> Result<DeskRef, NodeError> {
-    let desk = desk::open(system, number).await?;
-    Grains::builder(cluster)
-        .register::<Aircraft>()
-        .register::<Airport>()
-        .register::<Carrier>()
-        .start()?;
-    Ok(desk)
+/// Returns a node without grains or a network. The command line configures it, and the program
+/// handles the signals.
+pub(crate) fn builder() -> NodeBuilder {
+    Node::builder("flights")
+        .read_env(false)
+        .handle_signals(false)
+}
+
+/// Registers the grains that keep their counters in memory. They need the node's desk.
+pub(crate) fn with_grains(builder: NodeBuilder) -> NodeBuilder {
+    builder
+        .grain::<Aircraft>()
+        .grain::<Airport>()
+        .grain::<Carrier>()
 }
 
 /// Runs a node until the launcher tells it to leave.
@@ -221,27 +205,19 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
     else {
         return Err(NodeError::Order("`Join`"));
     };
-    let mut system = ActorSystem::builder("flights");
-    if let Some(url) = store.as_deref() {
-        system = system.store(StoreSource::from(url).open().await?);
-    }
-    let system = system.start()?;
-    let _metrics = args.metrics.then(|| akt::telemetry::Metrics::of(&system));
-    let admin = start_admin(&system, args).await?;
-    let remote = open(&system, args, &secret).await?;
-    say(&Report::Bound(remote.local_addr()));
-    let cluster = join(&remote, args, seed).await?;
-    let desk = if store.is_some() {
-        durable::grains::register(Grains::builder(&cluster), args.number).start()?;
+    let is_durable = store.is_some();
+    let node = start(args, &secret, seed, store).await?;
+    let cluster = node.cluster();
+    // No grain is called until every node is ready, so the desk is not too late.
+    let desk = if is_durable {
         None
     } else {
-        Some(start_grains(&system, &cluster, args.number).await?)
+        Some(desk::open(node.system(), args.number).await?)
     };
-    if let Some((admin, grains)) = admin.as_ref().zip(Grains::of(&system)) {
-        admin.attach(&grains);
-    }
+    say(&Report::Started(cluster.local_node().addr));
+
     cluster.wait_for_members(args.of.into(), JOIN).await?;
-    if let Some(link) = admin.and_then(|admin| admin.dashboard_url()) {
+    if let Some(link) = node.admin().and_then(Admin::dashboard_url) {
         say(&Report::Dashboard(link));
     }
     say(&Report::Ready);
@@ -250,8 +226,8 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
             match orders.recv().await {
                 Some(Order::Replay) => {
                     let replayed = match &desk {
-                        Some(desk) => replay(args, &cluster, desk).await?,
-                        None => durable::replay(args, &cluster).await?,
+                        Some(desk) => replay(args, cluster, desk).await?,
+                        None => durable::replay(args, cluster).await?,
                     };
                     say(&Report::Done(Box::new(replayed)));
                 }
@@ -264,58 +240,62 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
     };
     tokio::select! {
         done = work => done?,
-        silent = lost_member(args, &cluster), if desk.is_some() => return Err(silent),
+        silent = lost_member(args, cluster), if desk.is_some() => return Err(silent),
     }
-    system.shutdown().await;
+    node.shutdown().await;
     Ok(())
 }
 
-/// With `--dashboard`, the first node serves HTTP, and the others answer its queries.
-async fn start_admin(system: &ActorSystem, args: &NodeArgs) -> Result<Option<Admin>, NodeError> {
-    let mut admin = match args.dashboard {
-        None => return Ok(None),
-        Some(address) if args.number == 1 => Admin::builder().listen(address),
-        Some(_) => Admin::builder().without_listener(),
-    };
-    if let Ok(token) = std::env::var("AKT_ADMIN_TOKEN")
-        && !token.is_empty()
-    {
-        admin = admin.token(token);
-    }
-    Ok(Some(admin.start(system).await?))
-}
-
-async fn join(
-    remote: &Remote,
+async fn start(
     args: &NodeArgs,
+    secret: &Secret,
     seed: Option<SocketAddr>,
-) -> Result<Cluster, JoinError> {
-    // Only here is a killed node found by its heartbeats, instead of by its immediate restart.
-    let timeout = if args.chaos && args.dashboard.is_some() {
-        akt::base::limits::DOWN_AFTER
-    } else {
-        NODE_TIMEOUT
-    };
-    Cluster::builder()
-        .name(name(args.number))
+    store: Option<String>,
+) -> Result<Node, NodeError> {
+    let mut builder = builder()
+        .node_name(name(args.number))
+        .listen(args.bind)
         .seeds(seed)
-        .gossip_interval(GOSSIP)
-        .suspect_after(timeout / 2)
-        .down_after(timeout)
-        .join_deadline(JOIN)
-        .start(remote)
-        .await
+        .identity(Identity::development(secret.phrase())?)
+        .join_timeout(JOIN)
+        .remote(|remote| remote.keep_alive(IDLE_TIMEOUT, KEEP_ALIVE))
+        .cluster(|cluster| membership(cluster, args));
+    builder = match store {
+        Some(url) => durable::grains::register(builder.store(url), args.number),
+        None => with_grains(builder),
+    };
+    if args.metrics {
+        builder = builder.metrics();
+    }
+    if let Some(address) = args.dashboard {
+        builder = builder.admin(admin(address, args.number));
+    }
+    Ok(builder.start().await?)
 }
 
-async fn open(system: &ActorSystem, args: &NodeArgs, secret: &Secret) -> Result<Remote, NodeError> {
-    let remote = Remote::builder()
-        .bind(args.bind)
-        .cluster_id("flights")
-        .identity(Identity::development(secret.phrase())?)
-        .keep_alive(IDLE_TIMEOUT, KEEP_ALIVE)
-        .start(system)
-        .await?;
-    Ok(remote)
+fn membership(cluster: ClusterBuilder, args: &NodeArgs) -> ClusterBuilder {
+    let cluster = cluster.gossip_interval(GOSSIP);
+    // Only here is a killed node found by its heartbeats, instead of by its immediate restart, so
+    // akt's shorter timeouts apply.
+    if args.chaos && args.dashboard.is_some() {
+        return cluster;
+    }
+    cluster
+        .suspect_after(NODE_TIMEOUT / 2)
+        .down_after(NODE_TIMEOUT)
+}
+
+/// The first node serves the dashboard, and the others reply to its queries.
+fn admin(address: SocketAddr, number: u16) -> AdminBuilder {
+    let admin = if number == 1 {
+        Admin::builder().listen(address)
+    } else {
+        Admin::builder().without_listener()
+    };
+    match std::env::var("AKT_ADMIN_TOKEN") {
+        Ok(token) if !token.is_empty() => admin.token(token),
+        _ => admin,
+    }
 }
 
 /// Waits until a member is marked down. This is fatal, because its grains would be reactivated
@@ -388,15 +368,7 @@ async fn replay(args: &NodeArgs, cluster: &Cluster, desk: &DeskRef) -> Result<Re
 
 /// Returns a function that reports progress to the launcher at a limited rate.
 pub(crate) fn progress_reporter() -> impl FnMut(u64, Scheduled) {
-    let watch = Stopwatch::start();
-    let mut due = Duration::ZERO;
-    move |taken, at| {
-        let elapsed = watch.elapsed();
-        if elapsed >= due {
-            due = elapsed + PAUSE;
-            say(&Report::Progress { taken, at });
-        }
-    }
+    progress::throttled(|taken, at| say(&Report::Progress { taken, at }))
 }
 
 /// Looks up all desks, ordered by node number.
@@ -410,7 +382,7 @@ async fn desks(
     for node in (1..=args.of).map(name) {
         let member = members.iter().find(|member| *member.name == *node);
         let desk = match (member, cluster.remote()) {
-            (Some(member), _) if member.node == cluster.me() => own.clone(),
+            (Some(member), _) if member.node == cluster.local_node() => own.clone(),
             (Some(member), Some(remote)) => {
                 let desk = remote.lookup::<Desk>(member.node.addr, desk::NAME).await;
                 desk.map_err(|error| match &error {

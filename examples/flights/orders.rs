@@ -3,7 +3,7 @@
 //! ```text
 //!   launcher              node 1                     every other node
 //!      │ Join ──────────────▶ │
-//!      │ ◀────── Bound(addr)  │
+//!      │ ◀──── Started(addr)  │
 //!      │ Join { seed: addr } ───────────────────────────▶ │
 //!      │ ◀───────────── Ready │ ◀───── gossip ─────▶ │ Ready ──▶ launcher
 //!      │ Replay ────────────▶ │ ◀───── grains ─────▶ │
@@ -29,7 +29,7 @@ pub(crate) enum Order {
     Join {
         /// The shared secret that authenticates the nodes.
         secret: Secret,
-        /// The seed address, or `None` for the first node.
+        /// The address of the first node, which is the only seed, or `None` for that node itself.
         seed: Option<SocketAddr>,
         /// The URL of the store, if the grains are durable. It may contain a password.
         store: Option<String>,
@@ -43,8 +43,8 @@ pub(crate) enum Order {
 /// A message from a node to the launcher.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Report {
-    /// The port is bound.
-    Bound(SocketAddr),
+    /// The node is a member at this address, and hosts grains.
+    Started(SocketAddr),
     /// The link to the dashboard, including its token.
     Dashboard(String),
     /// This node sees all nodes as members.
@@ -104,9 +104,7 @@ impl Secret {
     pub(crate) fn random() -> Result<Self, getrandom::Error> {
         let mut bytes = [0_u8; 32];
         getrandom::fill(&mut bytes)?;
-        Ok(Self(
-            bytes.iter().map(|byte| format!("{byte:02x}")).collect(),
-        ))
+        Ok(Self(hex::encode(bytes)))
     }
 
     /// Returns the passphrase.

@@ -1,16 +1,16 @@
 //! The progress bar.
 
-use std::fmt::{self, Display};
-use std::io::Write;
+use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
-use crate::row::Scheduled;
-use crate::table::grouped;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-/// The redraw interval.
-pub(crate) const PAUSE: Duration = Duration::from_millis(100);
-/// The width of the bar in characters.
-const WIDTH: u64 = 20;
+use crate::row::Scheduled;
+
+/// The minimum time between two updates.
+const PAUSE: Duration = Duration::from_millis(100);
+/// The bar during the replay. Its message is the date.
+const BAR: &str = "{bar:20} {percent:>3} %  {msg}  {human_pos} of {human_len} flights  {per_sec:0}";
 
 /// Measures elapsed wall-clock time.
 #[derive(Debug, Clone, Copy)]
@@ -32,192 +32,79 @@ impl Stopwatch {
     }
 }
 
-/// Draws the bar, at most ten times a second.
-pub(crate) struct Progress {
-    /// `None` if the bar is hidden.
-    out: Option<Box<dyn Write>>,
-    watch: Stopwatch,
-    total: u64,
-    /// The elapsed time at which to redraw.
-    due: Duration,
-}
-
-impl fmt::Debug for Progress {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Progress")
-            .field("total", &self.total)
-            .field("due", &self.due)
-            .finish_non_exhaustive()
-    }
-}
+/// The bar on stderr. Dropping it clears the line.
+#[derive(Debug)]
+pub(crate) struct Progress(ProgressBar);
 
 impl Progress {
-    /// Creates a bar for `total` flights, hidden if `out` is `None`.
-    pub(crate) fn new(out: Option<Box<dyn Write>>, total: u64) -> Self {
-        Self {
-            out,
-            watch: Stopwatch::start(),
-            total,
-            due: Duration::ZERO,
-        }
+    /// Creates a bar for `total` flights. It is hidden unless `is_wanted` and stderr is a terminal.
+    pub(crate) fn new(total: u64, is_wanted: bool) -> Self {
+        let target = if is_wanted {
+            ProgressDrawTarget::stderr()
+        } else {
+            ProgressDrawTarget::hidden()
+        };
+        Self(ProgressBar::with_draw_target(Some(total), target))
     }
 
-    /// Shows a status message until the first update.
-    pub(crate) fn note(&mut self, text: &str) {
-        self.draw(text);
+    /// Shows a status message until the replay begins.
+    pub(crate) fn note(&self, text: String) {
+        self.0.set_style(style("{msg}"));
+        self.0.set_message(text);
     }
 
     /// Prints a line to stdout, above the bar.
-    pub(crate) fn print(&mut self, line: &str) {
-        self.draw("");
+    pub(crate) fn print(&self, line: &str) {
         // A broken stdout is reported when the result is printed.
-        let _ = writeln!(std::io::stdout(), "{line}");
+        let _ = self.0.suspend(|| writeln!(io::stdout(), "{line}"));
     }
 
-    /// Restarts the rate measurement and delays the next redraw until the rate is meaningful.
-    pub(crate) fn begin(&mut self) {
-        self.watch = Stopwatch::start();
-        self.due = PAUSE;
+    /// Replaces the status message with the bar, and starts to measure the rate.
+    pub(crate) fn begin(&self) {
+        self.0.set_style(style(BAR));
+        self.0.set_message("");
+        self.0.reset();
     }
 
     /// Reports that `done` flights are processed, the latest one scheduled at `at`.
-    ///
-    /// Cheap enough to be called for each flight.
-    pub(crate) fn update(&mut self, done: u64, at: Scheduled) {
-        if self.out.is_some() {
-            self.update_at(self.watch.elapsed(), done, at);
-        }
-    }
-
-    fn update_at(&mut self, elapsed: Duration, done: u64, at: Scheduled) {
-        if elapsed < self.due {
-            return;
-        }
-        self.due = elapsed + PAUSE;
-        self.draw(&line(done, self.total, elapsed, at.date()));
-    }
-
-    fn draw(&mut self, line: &str) {
-        if let Some(out) = &mut self.out {
-            // Overwrite the line and erase the remainder.
-            if write!(out, "\r{line}\u{1b}[K")
-                .and_then(|()| out.flush())
-                .is_err()
-            {
-                // The terminal was closed.
-                self.out = None;
-            }
-        }
+    pub(crate) fn update(&self, done: u64, at: Scheduled) {
+        self.0.set_message(at.date().to_string());
+        self.0.set_position(done);
     }
 }
 
-impl Drop for Progress {
-    /// Clears the bar, so that later output starts on an empty line.
-    fn drop(&mut self) {
-        if let Some(out) = &mut self.out {
-            // The terminal may be closed.
-            let _ = write!(out, "\r\u{1b}[K").and_then(|()| out.flush());
-        }
-    }
+fn style(template: &str) -> ProgressStyle {
+    ProgressStyle::with_template(template).expect("the template is valid")
 }
 
-fn line(done: u64, total: u64, elapsed: Duration, date: impl Display) -> String {
-    let part = |whole: u64| done.min(total) * whole / total.max(1);
-    let full = part(WIDTH);
-    let bar: String = (0..WIDTH)
-        .map(|place| if place < full { '█' } else { '░' })
-        .collect();
-    let rate = u128::from(done) * 1000 / elapsed.as_millis().max(1);
-    let rate = grouped(u64::try_from(rate).unwrap_or(u64::MAX));
-    let shown = grouped(done);
-    let all = grouped(total);
-    format!(
-        "{bar} {:3} %  {date}  {shown} of {all} flights  {rate}/s",
-        part(100)
-    )
+/// Returns a function that is cheap enough to call for each flight, because it calls `report` at
+/// most ten times a second.
+pub(crate) fn throttled(mut report: impl FnMut(u64, Scheduled)) -> impl FnMut(u64, Scheduled) {
+    let watch = Stopwatch::start();
+    let mut due = Duration::ZERO;
+    move |done, at| {
+        let elapsed = watch.elapsed();
+        if elapsed >= due {
+            due = elapsed + PAUSE;
+            report(done, at);
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::row::{Flight, tests::ROW};
-    use std::io;
-    use std::sync::{Arc, Mutex};
-
-    /// Captures output, or fails if `closed`.
-    #[derive(Clone, Default)]
-    struct Screen {
-        text: Arc<Mutex<Vec<u8>>>,
-        closed: bool,
-    }
-
-    impl Screen {
-        fn text(&self) -> String {
-            String::from_utf8(self.text.lock().unwrap().clone()).unwrap()
-        }
-    }
-
-    impl Write for Screen {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            if self.closed {
-                Err(io::ErrorKind::BrokenPipe.into())
-            } else {
-                self.text.lock().unwrap().write(bytes)
-            }
-        }
-
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-
-    fn morning() -> Scheduled {
-        Flight::parse(ROW.as_bytes()).unwrap().scheduled
-    }
 
     #[test]
-    fn bar_is_drawn_ten_times_per_second_and_cleared() {
-        let screen = Screen::default();
-        let mut progress = Progress::new(Some(Box::new(screen.clone())), 1000);
-        for millis in 0..1000 {
-            progress.update_at(Duration::from_millis(millis), millis, morning());
-        }
-        assert_eq!(screen.text().matches('\r').count(), 10);
-        drop(progress);
-        assert!(screen.text().ends_with("\r\u{1b}[K"));
-    }
+    fn bar_replaces_the_note_with_the_date_and_the_count() {
+        let progress = Progress::new(10, false);
+        progress.note("starting".to_owned());
+        progress.begin();
+        assert_eq!(progress.0.message(), "");
 
-    #[test]
-    fn bar_shows_share_date_count_and_rate() {
-        let shown = line(
-            168_388,
-            336_776,
-            Duration::from_millis(500),
-            morning().date(),
-        );
-        assert_eq!(
-            shown,
-            "██████████░░░░░░░░░░  50 %   1 Jan 2013  168,388 of 336,776 flights  336,776/s"
-        );
-        assert!(shown.chars().count() < 80);
-        assert!(line(0, 0, Duration::ZERO, "").starts_with("░░░░░░░░░░░░░░░░░░░░   0 %"));
-    }
-
-    #[test]
-    fn without_a_terminal_nothing_happens() {
-        let mut progress = Progress::new(None, 10);
-        progress.update(5, morning());
-        assert!(progress.due.is_zero());
-    }
-
-    #[test]
-    fn closed_terminal_stops_progress_bar() {
-        let screen = Screen {
-            closed: true,
-            ..Screen::default()
-        };
-        let mut progress = Progress::new(Some(Box::new(screen)), 10);
-        progress.update(5, morning());
-        assert!(progress.out.is_none());
+        progress.update(5, Flight::parse(ROW.as_bytes()).unwrap().scheduled);
+        assert_eq!(progress.0.message(), " 1 Jan 2013");
+        assert_eq!(progress.0.position(), 5);
     }
 }

@@ -2,17 +2,16 @@
 
 use std::io;
 
-use akt::cluster::Cluster;
-use akt::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use crate::args::Args;
 use crate::collect::{self, CollectError, NodeDesk};
 use crate::data::Flights;
+use crate::desk;
 use crate::interrupt::Interrupt;
 use crate::launch::{self, LaunchError, Serving};
 use crate::node::{self, NodeError};
-use crate::progress::{Progress, Stopwatch};
+use crate::progress::{self, Progress, Stopwatch};
 use crate::reader::{self, ReadError};
 use crate::report::RunStats;
 use crate::tally::Totals;
@@ -71,7 +70,7 @@ impl Dashboard {
 pub(crate) fn replay(
     args: &Args,
     flights: Flights,
-    progress: &mut Progress,
+    progress: &Progress,
     mut interrupt: Interrupt,
 ) -> Result<(Replayed, Option<Dashboard>), ReplayError> {
     let runtime = if args.nodes == 1 {
@@ -97,23 +96,23 @@ pub(crate) fn replay(
 }
 
 /// Replays in this process, without a network.
-async fn solo(
-    args: &Args,
-    flights: Flights,
-    progress: &mut Progress,
-) -> Result<Replayed, ReplayError> {
-    let system = ActorSystem::builder("flights")
-        .start()
+async fn solo(args: &Args, flights: Flights, progress: &Progress) -> Result<Replayed, ReplayError> {
+    let builder = node::with_grains(node::builder());
+    let node = builder.start().await.map_err(NodeError::from)?;
+    let system = node.system();
+    let desk = desk::open(system, SOLO_NUMBER)
+        .await
         .map_err(NodeError::from)?;
-    let desk = node::start_grains(&system, &Cluster::solo(&system), SOLO_NUMBER).await?;
+
+    progress.begin();
     let watch = Stopwatch::start();
-    let taken = |count, at| progress.update(count, at);
-    let rows = reader::send_all(&system, SOLO_NUMBER, args.rate, flights, taken).await?;
+    let taken = progress::throttled(|count, at| progress.update(count, at));
+    let rows = reader::send_all(system, SOLO_NUMBER, args.rate, flights, taken).await?;
     let desk = NodeDesk {
         node: SOLO.to_owned(),
         desk,
     };
     let replayed = collect::collect(&[desk], rows, watch).await?;
-    system.shutdown().await;
+    node.shutdown().await;
     Ok(replayed)
 }

@@ -3,17 +3,22 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
+use comfy_table::{CellAlignment, ContentArrangement, LineStyle, Table, TableStyle};
+use indicatif::HumanCount;
 use serde::{Deserialize, Serialize};
 
 use crate::code::{Code, Tail};
 use crate::names::Names;
-use crate::table::{Align, Style, Table, grouped};
 use crate::tally::{CarrierTally, Totals};
 
 /// How many airports and aircraft are listed.
 const TOP: usize = 10;
 /// The placeholder for a missing value.
 const NOTHING: &str = "–";
+/// The maximum width of a table, in characters. Longer names are wrapped.
+const WIDTH: u16 = 100;
+/// A rule below the headings, and no other lines.
+const STYLE: TableStyle = TableStyle::new().header_separator(LineStyle::none().fill('─'));
 
 /// Timing and message statistics of a replay.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -62,21 +67,20 @@ impl RunStats {
 /// Writes the full report.
 pub(crate) fn write(
     out: &mut dyn Write,
-    style: Style,
     totals: &Totals,
     names: &Names,
     stats: &RunStats,
 ) -> io::Result<()> {
     write_summary(out, totals, stats)?;
     writeln!(out)?;
-    carriers(totals, names).write(out, style)?;
-    writeln!(out)?;
-    airports(totals, names).write(out, style)?;
-    writeln!(out)?;
-    aircraft(totals, names).write(out, style)?;
-    writeln!(out)?;
-    nodes(&stats.nodes).write(out, style)?;
-    writeln!(out)?;
+    for table in [
+        carriers(totals, names),
+        airports(totals, names),
+        aircraft(totals, names),
+        nodes(&stats.nodes),
+    ] {
+        writeln!(out, "{}\n", table.trim_fmt())?;
+    }
     write_messages(out, stats)?;
     out.flush()
 }
@@ -99,16 +103,29 @@ fn write_summary(out: &mut dyn Write, totals: &Totals, stats: &RunStats) -> io::
     )
 }
 
-fn carriers(totals: &Totals, names: &Names) -> Table<7> {
-    let mut table = Table::new([
-        ("carrier", Align::Left),
-        ("name", Align::Left),
-        ("flights", Align::Right),
-        ("cancelled", Align::Right),
-        ("share", Align::Right),
-        ("mean delay", Align::Right),
-        ("p95 delay", Align::Right),
-    ]);
+/// Returns an empty table with the columns `words`, aligned left, and then `numbers`, aligned right.
+fn table(words: &[&str], numbers: &[&str]) -> Table {
+    let mut table = Table::new();
+    table
+        .load_style(STYLE)
+        .set_content_arrangement(ContentArrangement::Dynamic)
+        .set_width(WIDTH)
+        .set_header(words.iter().chain(numbers));
+    for column in table.column_iter_mut() {
+        let gap = if column.index == 0 { 0 } else { 2 };
+        column.set_padding((gap, 0));
+        if column.index >= words.len() {
+            column.set_cell_alignment(CellAlignment::Right);
+        }
+    }
+    table
+}
+
+fn carriers(totals: &Totals, names: &Names) -> Table {
+    let mut table = table(
+        &["carrier", "name"],
+        &["flights", "cancelled", "share", "mean delay", "p95 delay"],
+    );
     let row = |code: String, name: String, tally: &CarrierTally| {
         [
             code,
@@ -125,25 +142,22 @@ fn carriers(totals: &Totals, names: &Names) -> Table<7> {
         ]
     };
     for (code, tally) in ranked(&totals.carriers, |tally| tally.flights) {
-        table.row(row(code.to_string(), name_of(&names.carriers, code), tally));
+        table.add_row(row(code.to_string(), name_of(&names.carriers, code), tally));
     }
-    table.sums(row("all".to_owned(), String::new(), &totals.all_carriers()));
+    table.add_row(row("all".to_owned(), String::new(), &totals.all_carriers()));
     table
 }
 
-fn airports(totals: &Totals, names: &Names) -> Table<5> {
-    let mut table = Table::new([
-        ("airport", Align::Left),
-        ("busiest", Align::Left),
-        ("departures", Align::Right),
-        ("arrivals", Align::Right),
-        ("total", Align::Right),
-    ]);
+fn airports(totals: &Totals, names: &Names) -> Table {
+    let mut table = table(
+        &["airport", "busiest"],
+        &["departures", "arrivals", "total"],
+    );
     for (code, tally) in ranked(&totals.airports, |tally| tally.movements())
         .into_iter()
         .take(TOP)
     {
-        table.row([
+        table.add_row([
             code.to_string(),
             name_of(&names.airports, code),
             grouped(tally.departures),
@@ -154,19 +168,14 @@ fn airports(totals: &Totals, names: &Names) -> Table<5> {
     table
 }
 
-fn aircraft(totals: &Totals, names: &Names) -> Table<4> {
-    let mut table = Table::new([
-        ("aircraft", Align::Left),
-        ("longest distance", Align::Left),
-        ("flights", Align::Right),
-        ("miles", Align::Right),
-    ]);
+fn aircraft(totals: &Totals, names: &Names) -> Table {
+    let mut table = table(&["aircraft", "longest distance"], &["flights", "miles"]);
     let known = ranked(&totals.aircraft, |tally| tally.distance_miles)
         .into_iter()
         // The placeholder combines many aircraft and would otherwise rank first.
         .filter(|(tail, _)| *tail != Tail::UNKNOWN);
     for (code, tally) in known.take(TOP) {
-        table.row([
+        table.add_row([
             code.to_string(),
             name_of(&names.aircraft, code),
             grouped(tally.flights),
@@ -176,14 +185,8 @@ fn aircraft(totals: &Totals, names: &Names) -> Table<4> {
     table
 }
 
-fn nodes(nodes: &[NodeStats]) -> Table<5> {
-    let mut table = Table::new([
-        ("node", Align::Left),
-        ("aircraft", Align::Right),
-        ("airports", Align::Right),
-        ("carriers", Align::Right),
-        ("grains", Align::Right),
-    ]);
+fn nodes(nodes: &[NodeStats]) -> Table {
+    let mut table = table(&["node"], &["aircraft", "airports", "carriers", "grains"]);
     let row = |node: &NodeStats| {
         let [aircraft, airports, carriers, grains] =
             [node.aircraft, node.airports, node.carriers, node.grains()].map(grouped);
@@ -197,9 +200,9 @@ fn nodes(nodes: &[NodeStats]) -> Table<5> {
         all.aircraft += node.aircraft;
         all.airports += node.airports;
         all.carriers += node.carriers;
-        table.row(row(node));
+        table.add_row(row(node));
     }
-    table.sums(row(&all));
+    table.add_row(row(&all));
     table
 }
 
@@ -226,6 +229,10 @@ fn ranked<const N: usize, T>(
 
 fn name_of<const N: usize>(names: &BTreeMap<Code<N>, String>, code: Code<N>) -> String {
     names.get(&code).map_or(NOTHING, String::as_str).to_owned()
+}
+
+fn grouped(number: u64) -> String {
+    HumanCount(number).to_string()
 }
 
 fn percent(part: u64, whole: u64) -> String {
@@ -265,14 +272,7 @@ mod tests {
 
     fn report(totals: &Totals, stats: &RunStats) -> String {
         let mut out = Vec::new();
-        write(
-            &mut out,
-            Style::new(false),
-            totals,
-            &Names::load().unwrap(),
-            stats,
-        )
-        .unwrap();
+        write(&mut out, totals, &Names::load().unwrap(), stats).unwrap();
         String::from_utf8(out).unwrap()
     }
 
@@ -318,6 +318,11 @@ mod tests {
             "{shown}"
         );
         assert!(!shown.contains("NA ") && !shown.contains('\u{1b}'));
+        let nodes = "\n\
+            node    aircraft  airports  carriers  grains\n\
+            ────────────────────────────────────────────\n\
+            node 1     2,000        50         8   2,058\n";
+        assert!(shown.contains(nodes), "{shown}");
         let place = |text: &str| shown.find(text).unwrap();
         assert!(place("UA  ") < place("B6  ") && place("EWR ") < place("JFK "));
     }

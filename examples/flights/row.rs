@@ -73,6 +73,12 @@ pub(crate) enum RowError {
     /// A quoted field has no closing quote.
     #[error("unclosed quote")]
     UnclosedQuote,
+    /// A field has bytes that are invalid in the file's encoding.
+    #[error("column {column}: invalid text encoding; save the file as UTF-8")]
+    Encoding {
+        /// The name of the column.
+        column: &'static str,
+    },
     /// A field has an invalid value.
     #[error("column {column}: invalid value \"{value}\", expected {expected}")]
     Field {
@@ -204,7 +210,12 @@ fn split(line: &[u8]) -> Result<[&[u8]; COLUMNS], RowError> {
 }
 
 fn bad(column: &'static str, value: &[u8], expected: &'static str) -> RowError {
-    let mut value: String = String::from_utf8_lossy(value).escape_debug().collect();
+    let value = String::from_utf8_lossy(value);
+    if value.contains(char::REPLACEMENT_CHARACTER) {
+        return RowError::Encoding { column };
+    }
+
+    let mut value: String = value.escape_debug().collect();
     if let Some((end, _)) = value.char_indices().nth(SHOWN) {
         value.truncate(end);
         value.push('…');
@@ -457,12 +468,8 @@ pub(crate) mod tests {
             "{shown}"
         );
         let line = [ROW.as_bytes(), b"\xff"].concat();
-        assert!(
-            Flight::parse(&line)
-                .unwrap_err()
-                .to_string()
-                .contains("2013-01-01T10:00:00Z\u{fffd}")
-        );
+        let column = "time_hour";
+        assert_eq!(Flight::parse(&line), Err(RowError::Encoding { column }));
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! The top-level sequence: load, replay, verify and print.
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::num::NonZeroU64;
 
 use crate::args::Args;
@@ -12,7 +12,6 @@ use crate::progress::Progress;
 use crate::reference;
 use crate::replay::{self, ReplayError};
 use crate::report;
-use crate::table::Style;
 use crate::tally::{Totals, TotalsError};
 use crate::verify::{self, Differences};
 
@@ -47,10 +46,8 @@ pub(crate) fn run(args: &Args, interrupt: Interrupt) -> Result<(), RunError> {
     let json = args.json.as_deref().map(JsonFile::prepare).transpose()?;
     let names = Names::load()?;
     let flights = open(args)?;
-    let bar = (!args.no_progress && io::stderr().is_terminal())
-        .then(|| Box::new(io::stderr()) as Box<dyn Write>);
-    let mut progress = Progress::new(bar, flights.total());
-    let (replayed, dashboard) = replay::replay(args, flights, &mut progress, interrupt)?;
+    let progress = Progress::new(flights.total(), !args.no_progress);
+    let (replayed, dashboard) = replay::replay(args, flights, &progress, interrupt)?;
     // Clear the bar before printing anything else.
     drop(progress);
 
@@ -67,8 +64,7 @@ pub(crate) fn run(args: &Args, interrupt: Interrupt) -> Result<(), RunError> {
         json.write(&totals, replayed.stats.seconds, replayed.stats.nodes.len())?;
     }
     let mut out = io::BufWriter::new(io::stdout().lock());
-    let style = Style::new(io::stdout().is_terminal());
-    let mut printed = report::write(&mut out, style, &totals, &names, &replayed.stats);
+    let mut printed = report::write(&mut out, &totals, &names, &replayed.stats);
     if args.is_shortened && printed.is_ok() {
         printed = writeln!(
             out,

@@ -98,10 +98,7 @@ fn with_a_loop(csv: &str) -> Vec<Delays> {
 
 #[akt::main]
 async fn main() -> Result<(), BoxError> {
-    let csv = String::from_utf8(input::decode(
-        input::read(Path::new(FLIGHTS))?,
-        "flights.csv",
-    )?)?;
+    let csv = input::decode(input::read(Path::new(FLIGHTS))?, "flights.csv")?;
     let expected = with_a_loop(&csv);
 
     let system = ActorSystem::builder("streams").start()?;

@@ -19,17 +19,18 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     read_all(&mut File::open(path)?)
 }
 
-/// Decompresses zstd, gzip or zip data, converts UTF-16 to UTF-8 and removes a byte order mark.
+/// Decompresses zstd, gzip or zip data, and decodes it as UTF-8, or as UTF-16 if a byte order mark
+/// says so. Invalid bytes become U+FFFD, so that they matter only where the caller reads them.
 ///
 /// From a zip file, extracts the entry called `name`, or else the only CSV file.
 ///
 /// # Errors
 ///
 /// Fails if the data is corrupt, expands to more than 1 GiB, or is a zip file without such an entry.
-pub fn decode(bytes: Vec<u8>, name: &str) -> io::Result<Vec<u8>> {
+pub fn decode(bytes: Vec<u8>, name: &str) -> io::Result<String> {
     let context =
         |format, error| io::Error::other(format!("cannot extract {format} data: {error}"));
-    let mut text = match bytes.as_slice() {
+    let extracted = match bytes.as_slice() {
         // A data frame or a skippable frame.
         data @ ([0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..]) => {
             read_all(&mut zstd::Decoder::with_buffer(data)?)
@@ -43,12 +44,8 @@ pub fn decode(bytes: Vec<u8>, name: &str) -> io::Result<Vec<u8>> {
         }
         _ => bytes,
     };
-    Ok(match text.as_slice() {
-        [0xef, 0xbb, 0xbf, ..] => text.split_off(3),
-        [0xff, 0xfe, rest @ ..] => from_utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => from_utf16(rest, u16::from_be_bytes),
-        _ => text,
-    })
+    let (text, _, _) = encoding_rs::UTF_8.decode(&extracted);
+    Ok(text.into_owned())
 }
 
 fn read_all(reader: &mut dyn Read) -> io::Result<Vec<u8>> {
@@ -91,11 +88,6 @@ fn unzip(bytes: &[u8], name: &str) -> io::Result<Vec<u8>> {
             "unsupported compression method {method}; unzip the file first"
         ))),
     }
-}
-
-fn from_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Vec<u8> {
-    let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(unit).collect();
-    String::from_utf16_lossy(&units).into_bytes()
 }
 
 #[cfg(test)]
@@ -148,8 +140,14 @@ mod tests {
             marked.into(),
         ];
         for bytes in plain.into_iter().chain(compressed()) {
-            assert_eq!(decode(bytes, "table.csv").unwrap(), CSV.as_bytes());
+            assert_eq!(decode(bytes, "table.csv").unwrap(), CSV);
         }
+    }
+
+    #[test]
+    fn marks_invalid_bytes() {
+        let latin1 = b"a,b\n1,\xe9\n".to_vec();
+        assert_eq!(decode(latin1, "table.csv").unwrap(), "a,b\n1,\u{fffd}\n");
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! The durable aircraft, airport and carrier grains.
 //!
-//! Their keys start with the ID of the run, so that runs can share a store.
+//! Their keys start with the ID of the run, so that a later run can use the same store.
 
-use akt::grain::GrainsBuilder;
+use akt::node::NodeBuilder;
 use akt::prelude::*;
 
 use crate::code::{self, Tail};
@@ -11,17 +11,17 @@ use crate::row::Flight;
 use crate::tally::{AircraftTally, AirportTally, CarrierTally};
 
 /// Registers the grains of node `here`.
-pub(crate) fn register(grains: GrainsBuilder, here: u16) -> GrainsBuilder {
-    grains
-        .register_with(move |_| Aircraft {
+pub(crate) fn register(builder: NodeBuilder, here: u16) -> NodeBuilder {
+    builder
+        .grain_with(move |_| Aircraft {
             here,
             ..Default::default()
         })
-        .register_with(move |_| Airport {
+        .grain_with(move |_| Airport {
             here,
             ..Default::default()
         })
-        .register_with(move |_| Carrier {
+        .grain_with(move |_| Carrier {
             here,
             ..Default::default()
         })

@@ -160,9 +160,7 @@ async fn retry<T, C: IntoFuture<Output = Result<T, AskError>>>(
     let mut pause = interval(RETRY_INTERVAL);
     pause.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        // A call to a grain on this node has no timeout of its own.
-        let result = timeout(RETRY_TIMEOUT, call()).await;
-        match result.map_err(|_| NodeError::NoReply(RETRY_TIMEOUT))? {
+        match call().await {
             Err(error) if error.is_transient() && watch.elapsed() < RETRY_TIMEOUT => {
                 pause.tick().await
             }
