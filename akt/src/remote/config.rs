@@ -17,7 +17,7 @@ use crate::remote::node_id::client_addr;
 use crate::remote::peer::backlog;
 use crate::remote::proto::association::Bounds;
 use crate::remote::proto::compression::Compression;
-use crate::remote::proto::handshake::{FEATURES, Hello, Terms, VERSIONS, format_id};
+use crate::remote::proto::handshake::{Hello, Terms, VERSIONS, format_id};
 use crate::remote::quic::endpoint::{QuicEndpoint, Settings};
 use crate::remote::refs::actor::CoreExtension;
 use crate::remote::{Identity, NodeId, Remote, RemoteError, Transport, dns};
@@ -39,7 +39,6 @@ pub struct RemoteBuilder {
     options: Options,
     hooks: Hooks,
     is_client: bool,
-    features: u64,
 }
 
 /// The user's extensions.
@@ -75,7 +74,6 @@ impl RemoteBuilder {
                 boundary: None,
             },
             is_client: false,
-            features: FEATURES,
         }
     }
 
@@ -114,8 +112,7 @@ impl RemoteBuilder {
 
     /// Sets the maximum size of a sent or received message, in bytes.
     ///
-    /// Defaults to [`REMOTE_MESSAGE_BYTES`](crate::base::limits::REMOTE_MESSAGE_BYTES) and cannot
-    /// exceed [`WIRE_MESSAGE_BYTES`](crate::base::limits::WIRE_MESSAGE_BYTES).
+    /// Defaults to 16 MiB and cannot exceed 64 MiB.
     pub fn message_limit(mut self, bytes: usize) -> Self {
         self.options.message_bytes = bytes;
         self
@@ -123,9 +120,8 @@ impl RemoteBuilder {
 
     /// Sets the maximum bytes and frames queued per peer.
     ///
-    /// At the limit, tells fail with `Backpressure`, while `send` and asks wait. Defaults to
-    /// [`REMOTE_QUEUE_BYTES`](crate::base::limits::REMOTE_QUEUE_BYTES) and
-    /// [`REMOTE_QUEUE_FRAMES`](crate::base::limits::REMOTE_QUEUE_FRAMES).
+    /// At the limit, tells fail with `Backpressure`, while `send` and asks wait. Defaults to 32 MiB
+    /// and 262,144 frames.
     pub fn queue_limit(mut self, bytes: usize, frames: usize) -> Self {
         self.options.queue_bytes = bytes;
         self.options.queue_frames = frames;
@@ -134,9 +130,8 @@ impl RemoteBuilder {
 
     /// Sets the approximate bytes of received calls that may wait in this node's mailboxes.
     ///
-    /// One peer can use half of it, and its calls to one actor a sixteenth. Defaults to
-    /// [`REMOTE_BACKLOG_BYTES`](crate::base::limits::REMOTE_BACKLOG_BYTES), and must be at least
-    /// 16 MiB.
+    /// One peer can use half of it, and its calls to one actor a sixteenth. Defaults to 1 GiB, and
+    /// must be at least 16 MiB.
     ///
     /// At the limit, the node stops reading from each peer that has over 4 MiB waiting. From half of the
     /// peer's or the node's limit, the share of one actor falls to 1 MiB. Each connection also buffers up to
@@ -152,14 +147,13 @@ impl RemoteBuilder {
     /// Sets the maximum number of pending asks per peer.
     ///
     /// At the limit, tells fail with `Backpressure`, while `send` and asks wait. Defaults to
-    /// [`REMOTE_PENDING_ASKS`](crate::base::limits::REMOTE_PENDING_ASKS).
+    /// 262,144.
     pub fn pending_asks(mut self, most: usize) -> Self {
         self.options.pending_asks = most;
         self
     }
 
-    /// Sets the number of ordered lanes per peer, from 1 to 16. Defaults to
-    /// [`REMOTE_LANES`](crate::base::limits::REMOTE_LANES).
+    /// Sets the number of ordered lanes per peer, from 1 to 16. Defaults to 4.
     ///
     /// All messages to one actor use the same lane.
     pub fn lanes(mut self, lanes: usize) -> Self {
@@ -167,17 +161,8 @@ impl RemoteBuilder {
         self
     }
 
-    /// Makes peers treat this node like version 0.1.4, which skips unknown arguments. Only for akt's tests.
-    #[doc(hidden)]
-    #[cfg(feature = "testkit")]
-    pub fn __announce_no_argument_check(mut self) -> Self {
-        self.features &= !crate::remote::proto::handshake::CHECKS_ARGUMENTS;
-        self
-    }
-
-    /// Sets the timeout for remote asks, and under [`Defaults::V2`](crate::Defaults::V2) also the default
-    /// for asks to a grain on this node. Defaults to
-    /// [`REMOTE_ASK_TIMEOUT`](crate::base::limits::REMOTE_ASK_TIMEOUT).
+    /// Sets the timeout for remote asks, which is also the default for asks to a grain on this node.
+    /// Defaults to 30 seconds.
     ///
     /// [`Call::timeout`](crate::actor::Call::timeout) can shorten this timeout but not extend it.
     ///
@@ -188,8 +173,7 @@ impl RemoteBuilder {
         self
     }
 
-    /// Sets the timeout for establishing a connection. Defaults to
-    /// [`REMOTE_DIAL_TIMEOUT`](crate::base::limits::REMOTE_DIAL_TIMEOUT).
+    /// Sets the timeout for establishing a connection. Defaults to 3 seconds.
     pub fn dial_timeout(mut self, timeout: Duration) -> Self {
         self.options.dial_timeout = timeout;
         self
@@ -198,22 +182,20 @@ impl RemoteBuilder {
     /// Sets the idle timeout after which a connection is considered lost, and the keep-alive
     /// interval.
     ///
-    /// Defaults to [`REMOTE_IDLE_TIMEOUT`](crate::base::limits::REMOTE_IDLE_TIMEOUT) and
-    /// [`REMOTE_KEEP_ALIVE`](crate::base::limits::REMOTE_KEEP_ALIVE).
+    /// Defaults to 5 seconds and 1 second.
     pub fn keep_alive(mut self, idle_timeout: Duration, keep_alive: Duration) -> Self {
         self.options.idle_timeout = idle_timeout;
         self.options.keep_alive = keep_alive;
         self
     }
 
-    /// Compresses outgoing messages, for peers that support it. Off by default.
+    /// Compresses outgoing messages. Off by default.
     pub fn compression(mut self, algorithm: Compression) -> Self {
         self.options.compression = Some(algorithm);
         self
     }
 
-    /// Sets the size from which a message or a batch of messages is compressed. Defaults to
-    /// [`REMOTE_COMPRESSION_BYTES`](limits::REMOTE_COMPRESSION_BYTES).
+    /// Sets the size from which a message or a batch of messages is compressed. Defaults to 1 KiB.
     pub fn compression_threshold(mut self, bytes: usize) -> Self {
         self.options.compression_bytes = bytes;
         self
@@ -262,15 +244,15 @@ impl RemoteBuilder {
         self
     }
 
-    /// Limits the incoming connections of nodes and of clients, separately. Defaults to
-    /// [`REMOTE_PEERS`](limits::REMOTE_PEERS) and [`REMOTE_CLIENTS`](limits::REMOTE_CLIENTS).
+    /// Limits the incoming connections of nodes and of clients, separately. Defaults to 16,384 and
+    /// 4,096.
     pub fn max_connections(mut self, nodes: usize, clients: usize) -> Self {
         self.options.max_nodes = nodes;
         self.options.max_clients = clients;
         self
     }
 
-    /// Limits concurrent incoming handshakes. Defaults to [`REMOTE_HANDSHAKES`](limits::REMOTE_HANDSHAKES).
+    /// Limits concurrent incoming handshakes. Defaults to 1,024.
     pub fn max_handshakes(mut self, handshakes: usize) -> Self {
         self.options.max_handshakes = handshakes;
         self
@@ -333,7 +315,6 @@ impl RemoteBuilder {
         }
         let hello = Hello {
             versions: VERSIONS,
-            features: self.features,
             format: format_id(),
             node: NodeId {
                 addr,

@@ -25,6 +25,7 @@ use crate::remote::call::service::Services;
 use crate::remote::call::watch::Watches;
 use crate::remote::compat::registry::Protocols;
 use crate::remote::config::{Hooks, Options};
+use crate::remote::incompatible::IncompatibleMember;
 use crate::remote::ops::Kinds;
 use crate::remote::peer::backlog::NodeBacklog;
 use crate::remote::peer::table::Peers;
@@ -105,6 +106,8 @@ pub(crate) struct Core {
     /// Gone once the node is shut down.
     pub(super) endpoint: Mutex<Option<QuicEndpoint>>,
     pub(super) closed_ports: Arc<ClosedPorts>,
+    /// The member that was last refused for its version, and when.
+    pub(super) incompatible_dialer: Mutex<Option<(IncompatibleMember, time::Instant)>>,
     /// Without the protocols: see [`Core::hello`].
     pub(super) hello: Hello,
     pub(crate) protocols: Protocols,
@@ -171,6 +174,7 @@ impl Core {
             gossip_sender,
             endpoint: Mutex::new(Some(endpoint.clone())),
             closed_ports: Arc::clone(&endpoint.closed_ports),
+            incompatible_dialer: Mutex::default(),
             hello,
             protocols: Protocols::default(),
             peers: Peers::default(),

@@ -37,6 +37,25 @@ pub(crate) async fn resolve(host: &str) -> Result<Vec<SocketAddr>, ResolveError>
     Ok(found)
 }
 
+/// If all attempts fail, a lasting refusal is reported, since it says more than a timeout.
+async fn first_connected(
+    mut attempts: FuturesUnordered<impl Future<Output = Result<SocketAddr, LookupError>>>,
+    host: &str,
+) -> Result<SocketAddr, LookupError> {
+    let mut failure = LookupError::from(ResolveError {
+        host: host.to_owned(),
+        reason: "no address".to_owned(),
+    });
+    while let Some(attempt) = attempts.next().await {
+        match attempt {
+            Ok(addr) => return Ok(addr),
+            Err(error) if failure.is_transient() => failure = error,
+            Err(_) => {}
+        }
+    }
+    Err(failure)
+}
+
 impl Remote {
     /// Connects to the node at `host:port`, and returns the address that it advertises. The name is
     /// resolved again whenever that node is dialed.
@@ -48,22 +67,15 @@ impl Remote {
             .await?
             .into_iter()
             .map(|addr| async move { self.ping(addr).await.map(|_| self.canonical(addr)) });
-        let mut attempts: FuturesUnordered<_> = attempts.collect();
-        let mut failure = ResolveError {
-            host: host.to_owned(),
-            reason: "no address".to_owned(),
-        }
-        .into();
-        while let Some(attempt) = attempts.next().await {
-            match attempt {
-                Ok(addr) => {
-                    self.core.peer(addr).route.lock().via = Some(host.to_owned());
-                    return Ok(addr);
-                }
-                Err(error) => failure = error,
-            }
-        }
-        Err(failure)
+        let addr = first_connected(attempts.collect(), host).await?;
+        self.core.peer(addr).route.lock().via = Some(host.to_owned());
+        Ok(addr)
+    }
+
+    /// Like [`connect`](Self::connect), for the first of `hosts` that accepts.
+    pub(crate) async fn connect_any(&self, hosts: &[String]) -> Result<SocketAddr, LookupError> {
+        let attempts = hosts.iter().map(|host| self.connect(host));
+        first_connected(attempts.collect(), "").await
     }
 
     /// Like [`lookup`](Self::lookup), for the node at `host:port`.

@@ -3,8 +3,8 @@
 use crate::remote::call::context::Body;
 use crate::remote::call::error_code::fault_of;
 use crate::remote::proto::compression::unpack;
-use crate::remote::proto::frame::{Kind, without_extensions};
-use crate::remote::proto::handshake::Hello;
+use crate::remote::proto::frame::{Frame, Kind};
+use crate::remote::proto::handshake::{Hello, Refusal};
 use crate::remote::proto::reader::{FrameReader, Read};
 use crate::remote::proto::{cbor, protocols};
 
@@ -22,10 +22,12 @@ pub fn frames(input: &[u8]) {
                 assert_eq!(frame.bytes.len(), frame.header.frame_bytes());
                 assert!(frame.body().len() <= LIMIT && frame.body().as_ptr().addr() % 16 == 0);
                 match frame.header.kind {
-                    Kind::Compressed => assert!(
-                        without_extensions(unpack(&frame, LIMIT).unwrap_or_default()).len()
-                            <= LIMIT
-                    ),
+                    Kind::Compressed => {
+                        let mut frames = unpack(&frame, LIMIT).unwrap_or_default();
+                        assert!(frames.len() <= LIMIT);
+                        while Frame::split(&mut frames).is_some() {}
+                    }
+                    Kind::Refuse => drop(Refusal::decode(&frame)),
                     Kind::Context => drop(cbor::decode::<Body>(frame.body())),
                     Kind::Found => drop(protocols::Found::decode(frame.body())),
                     Kind::Protocols => drop(protocols::decode(frame.body())),

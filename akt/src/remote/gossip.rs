@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use crate::base::limits;
 use crate::remote::core::Core;
+use crate::remote::incompatible::IncompatibleMember;
 use crate::remote::proto::handshake::RefusalReason;
 
 /// Sends and receives gossip.
@@ -33,6 +34,14 @@ impl GossipPort {
         } else {
             peer.addr
         }
+    }
+
+    /// Returns a running member of another protocol version, among `contacts` or those that dial in.
+    pub(crate) fn incompatible_member(
+        &self,
+        contacts: &[SocketAddr],
+    ) -> Option<IncompatibleMember> {
+        self.core.incompatible_member(contacts)
     }
 
     /// Keeps dialing `addr` without the growing backoff.

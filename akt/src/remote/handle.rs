@@ -180,8 +180,8 @@ impl Remote {
     /// Shuts down remoting: rejects new messages, flushes queues, notifies peers and closes the
     /// socket.
     ///
-    /// Takes at most 2 × [`REMOTE_FLUSH_TIMEOUT`](limits::REMOTE_FLUSH_TIMEOUT). Messages not
-    /// flushed by then are lost, and pending asks fail.
+    /// Takes at most 9 seconds. Messages that are not flushed within 3 seconds
+    /// are lost, and pending asks fail.
     ///
     /// # Cancellation
     /// Shutdown continues if the future is dropped, but may flush fewer messages.

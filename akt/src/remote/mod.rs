@@ -31,6 +31,7 @@ mod event;
 pub mod fuzz;
 mod gossip;
 mod handle;
+mod incompatible;
 mod node_id;
 mod ops;
 mod peer;
@@ -57,14 +58,13 @@ pub(crate) use call::recent_grain::{LocalGrain, ReturnedCall};
 #[cfg(feature = "cluster")]
 pub(crate) use call::sender::NodeSender;
 pub(crate) use call::service::Request;
-#[cfg(all(feature = "cluster", feature = "persistence"))]
-pub(crate) use compat::arguments::indirect as indirect_arguments;
 pub use config::RemoteBuilder;
 pub use error::ResolveError;
 pub use error::{LookupError, RemoteError};
 pub use event::ConnectionEvent;
 pub(crate) use gossip::GossipPort;
 pub use handle::{Lookup, Remote};
+pub(crate) use incompatible::IncompatibleMember;
 pub use node_id::NodeId;
 pub use ops::{ActorKind, NodeInfo, OperationError, RemoteActorStats, RemoteSpawn, Spawnable};
 #[cfg(feature = "cluster")]
@@ -73,6 +73,9 @@ pub(crate) use proto::cbor;
 pub use proto::compression::Compression;
 pub use proto::handshake::RefusalReason;
 pub use quic::identity::{Identity, IdentityError};
+#[cfg(all(test, feature = "cluster"))]
+pub(crate) use quic::tests::OldPeer;
+#[doc(hidden)]
 pub use refs::actor::{NarrowReference, Reference};
 #[cfg(feature = "cluster")]
 pub(crate) use refs::actor::{read_address, system as reference_system, write_reference};

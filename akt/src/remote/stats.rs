@@ -27,8 +27,7 @@ pub struct RemoteStats {
     pub protocols_differing: u64,
     /// Connections in use now.
     pub connections: usize,
-    /// Known peers, connected or not. An idle, unreferenced peer is evicted after
-    /// [`REMOTE_FORGET`](crate::base::limits::REMOTE_FORGET).
+    /// Known peers, connected or not. An idle, unreferenced peer is evicted after 60 seconds.
     pub peers: usize,
     /// Incoming connections refused during certificate validation or the handshake.
     pub refused: u64,

@@ -358,7 +358,6 @@ async fn reply_belongs_to_incarnation_of_its_connection() {
         Arc::new(Caller::new(
             peer,
             earlier,
-            0,
             Permissions::MEMBER,
             crate::actor::Caller::INTERNAL,
         )),

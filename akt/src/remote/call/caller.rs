@@ -40,7 +40,6 @@ const UNTOUCHED: Status = Status {
 pub(in crate::remote) struct Caller {
     pub(in crate::remote) peer: Arc<Peer>,
     pub(in crate::remote) node: NodeId,
-    pub(in crate::remote) features: u64,
     pub(in crate::remote) permissions: Permissions,
     /// What its certificate says about it. It is internal for a member.
     pub(in crate::remote) identity: crate::actor::Caller,
@@ -59,14 +58,12 @@ impl Caller {
     pub(in crate::remote) fn new(
         peer: Arc<Peer>,
         node: NodeId,
-        features: u64,
         permissions: Permissions,
         identity: crate::actor::Caller,
     ) -> Self {
         Self {
             peer,
             node,
-            features,
             permissions,
             identity,
             renewal: watch::Sender::default(),
@@ -76,10 +73,6 @@ impl Caller {
             unanswered: AtomicUsize::new(0),
             is_closed: AtomicBool::new(false),
         }
-    }
-
-    pub(in crate::remote) fn supports(&self, feature: u64) -> bool {
-        self.features & feature != 0
     }
 
     /// Returns `false` for akt's own actors, unless the caller is a member.

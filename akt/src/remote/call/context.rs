@@ -20,7 +20,7 @@ use crate::remote::proto::cbor;
 use crate::remote::proto::frame::{Frame, Header, Kind, frame};
 use crate::wire::AlignedBuffer;
 
-/// The headers of one remote call, up to [`REMOTE_CONTEXT_BYTES`](limits::REMOTE_CONTEXT_BYTES).
+/// The headers of one remote call, up to 64 KiB.
 pub type Headers = BTreeMap<String, String>;
 
 /// Converts between a message's context and the headers that are sent with it.
@@ -103,25 +103,22 @@ pub(in crate::remote) struct Body {
     pub(super) sequence: Option<Sequence>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) epoch: Option<Epoch>,
-    /// The caller that the sender's code named. Versions before 0.1.2 skip this and `outsider`.
+    /// The caller that the sender's code named.
     #[serde(skip_serializing_if = "Option::is_none")]
     caller: Option<Credentials>,
     /// The client or foreign node whose call the sender forwards.
     #[serde(skip_serializing_if = "Option::is_none")]
     outsider: Option<Credentials>,
-    /// The ask is for an HTTP client, and is skipped once it is canceled. Versions before 0.1.4 run it.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) has_requester: bool,
-    /// Describes that HTTP client. Versions before 0.1.5 neither send nor read this.
+    /// The HTTP client that the ask is for. Such an ask is skipped once it is canceled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) client: Option<Client>,
-    /// A generated HTTP route has made the call. Versions before 0.1.5 neither send nor read this.
+    /// A generated HTTP route has made the call.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_from_route: bool,
-    /// The ask is an attempt of a reliable delivery. Versions before 0.1.5 neither send nor read this.
+    /// The ask is an attempt of a reliable delivery.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_delivery: bool,
-    /// The sender forwards a client's call. Versions before 0.1.5 neither send nor read this.
+    /// The sender forwards a client's call.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_for_client: bool,
     headers: Headers,
@@ -130,11 +127,6 @@ pub(in crate::remote) struct Body {
 impl Body {
     fn has_context(&self) -> bool {
         self.deadline.or(self.expiry).is_some() || !self.headers.is_empty()
-    }
-
-    /// In version 0.1.4, only a generated route has a requester, and no requester has a client.
-    fn is_from_route(&self) -> bool {
-        self.is_from_route || (self.has_requester && self.client.is_none())
     }
 
     /// Sets the origin of a call from a peer with these permissions. Only a member is believed, and a
@@ -188,7 +180,6 @@ impl Peer {
             epoch,
             caller: context.caller().credentials().cloned(),
             outsider: outsider.credentials().cloned(),
-            has_requester: context.requester().is_some(),
             client: context.requester().map(|it| it.arrival().client),
             is_from_route: context.is_from_route(),
             is_delivery: context.is_delivery(),
@@ -235,7 +226,7 @@ impl Peer {
             *context = Some(context.take().unwrap_or_default().for_delivery());
         }
         body.set_origin(call, permissions);
-        if body.is_from_route() {
+        if body.is_from_route {
             let context = &mut call.extras.get_or_insert_default().context;
             *context = Some(context.take().unwrap_or_default().for_route());
         }

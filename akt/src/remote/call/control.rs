@@ -1,19 +1,15 @@
 //! Requests between the grain services of two nodes.
 //!
-//! A request is a call to the reserved actor ID 0. A node without the `GRAIN_CONTROL` feature
-//! replies that there is no such actor, so a request can be queued before the handshake has shown
-//! which version runs at the address.
+//! A request is a call to the reserved actor ID 0.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 
 use crate::actor::{AskFault, SendFault};
 use crate::remote::call::error_code::fault_of;
 use crate::remote::proto::frame::{Header, Kind, frame, grain_lane};
-use crate::remote::proto::handshake::GRAIN_CONTROL;
 use crate::remote::refs::actor::within;
 use crate::remote::{NodeId, Remote};
 use crate::wire::KindId;
@@ -26,8 +22,6 @@ const SMALL_REQUEST: usize = 4096;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ControlError {
-    /// The node does not have the feature.
-    Unsupported,
     /// The node runs no grain service.
     NoService,
     /// Another incarnation has taken the node's address.
@@ -65,9 +59,6 @@ impl Remote {
             };
             if from != to {
                 return Err(ControlError::Replaced);
-            }
-            if peer.features.load(Ordering::Relaxed) & GRAIN_CONTROL == 0 {
-                return Err(ControlError::Unsupported);
             }
             if reply.header.kind == Kind::Reply {
                 return Ok(reply.into_body());

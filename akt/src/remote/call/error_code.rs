@@ -1,4 +1,7 @@
 //! Wire encoding of errors. Codes are stable; an unknown code is reported by its message.
+//!
+//! The encoding is also a stored format: the outcome of a transaction, and an `AskError` in a stored
+//! reply, contain it. Some codes have a subcode in the header's `fingerprint`.
 
 use std::sync::Arc;
 
@@ -20,11 +23,6 @@ const LOCAL_ONLY: u32 = 11;
 const NOT_REMOTE: u32 = 12;
 const TOO_LARGE: u32 = 13;
 const BACKPRESSURE: u32 = 14;
-/// In the header's `fingerprint`, refines [`BACKPRESSURE`]. Version 0.1.1 would take a new code for
-/// a permanent error.
-const OVERLOADED: u32 = 1;
-/// Refines [`BACKPRESSURE`] in the same way, so that it stays transient on version 0.1.4.
-const UNKNOWN_ARGUMENT: u32 = 2;
 const REFUSED: u32 = 15;
 const NO_GRAINS: u32 = 16;
 const NO_SUCH_GRAIN_KIND: u32 = 17;
@@ -32,7 +30,7 @@ const GRAIN_MOVING: u32 = 18;
 const GRAIN_NOT_STARTED: u32 = 19;
 const REJECTED: u32 = 20;
 const DEADLOCK: u32 = 21;
-/// The header's `method` is an index into [`STORE_KINDS`].
+/// Without a subcode, the header's `method` is an index into [`STORE_KINDS`].
 const STORE: u32 = 22;
 const REPLY_NOT_SENT: u32 = 23;
 const UNAUTHORIZED: u32 = 24;
@@ -54,41 +52,18 @@ const STORE_KINDS: [StoreErrorKind; 6] = [
     StoreErrorKind::Config,
 ];
 
-/// A kind that version 0.1.1 would report as an unknown outcome. It is sent as a kind that it
-/// knows, with a code in the header's `fingerprint`.
-struct Refinement {
-    kind: StoreErrorKind,
-    sent_as: StoreErrorKind,
-    code: u32,
-}
+// The subcodes of `BACKPRESSURE`.
+const OVERLOADED: u32 = 1;
+const UNKNOWN_ARGUMENT: u32 = 2;
 
-const REFINEMENTS: [Refinement; 4] = [
-    Refinement {
-        kind: StoreErrorKind::NewerRelease,
-        sent_as: StoreErrorKind::Corrupt,
-        code: 1,
-    },
-    Refinement {
-        kind: StoreErrorKind::KeyReused,
-        sent_as: StoreErrorKind::Rejected,
-        code: 2,
-    },
-    Refinement {
-        kind: StoreErrorKind::Taken,
-        sent_as: StoreErrorKind::Rejected,
-        code: 4,
-    },
-    Refinement {
-        kind: StoreErrorKind::IndexIncomplete,
-        sent_as: StoreErrorKind::Unavailable,
-        code: 5,
-    },
+// The subcodes of `STORE`.
+const STORE_SUBCODES: [(u32, StoreErrorKind); 4] = [
+    (1, StoreErrorKind::NewerRelease),
+    (2, StoreErrorKind::KeyReused),
+    (4, StoreErrorKind::Taken),
+    (5, StoreErrorKind::IndexIncomplete),
 ];
-
-/// Refines [`StoreErrorKind::Rejected`] like the codes of [`REFINEMENTS`], but keeps the kind.
 const TOO_LARGE_TO_STORE: u32 = 3;
-/// These refine [`STORE`] too. Version 0.1.4 then sees a store error that promises the same: nothing was
-/// written, and only the first is transient.
 const HANDLER_UNAVAILABLE: u32 = 6;
 const HANDLER_FAILED: u32 = 7;
 
@@ -134,12 +109,10 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
             with_text(&mut text, error.detail(), STORE)
         }
         AskFault::Unavailable(why) => {
-            header.method = store_index(StoreErrorKind::Unavailable);
             header.fingerprint = HANDLER_UNAVAILABLE;
             with_text(&mut text, why, STORE)
         }
         AskFault::Internal(why) => {
-            header.method = store_index(StoreErrorKind::Rejected);
             header.fingerprint = HANDLER_FAILED;
             with_text(&mut text, why, STORE)
         }
@@ -149,10 +122,6 @@ pub(crate) fn fault_frame(header: Header, fault: &AskFault) -> Vec<u8> {
         }
     };
     header.code |= flag;
-    if header.code >= UNAUTHORIZED && text.is_empty() {
-        // Older nodes report only the text.
-        text = fault.to_string().into();
-    }
     frame(header, &[], text.as_bytes())
 }
 
@@ -191,14 +160,20 @@ fn send_code(fault: &SendFault, header: &mut Header, text: &mut Arc<str>) -> u32
 }
 
 fn set_store_kind(header: &mut Header, kind: StoreErrorKind) {
-    let refined = REFINEMENTS.iter().find(|refined| refined.kind == kind);
-    header.method = store_index(refined.map_or(kind, |refined| refined.sent_as));
-    header.fingerprint = refined.map_or(0, |refined| refined.code);
+    let index = (0..).zip(STORE_KINDS).find(|(_, known)| *known == kind);
+    let subcode = STORE_SUBCODES.iter().find(|(_, known)| *known == kind);
+    header.method = index.map_or(0, |(index, _)| index);
+    header.fingerprint = subcode.map_or(0, |(subcode, _)| *subcode);
 }
 
-fn store_index(kind: StoreErrorKind) -> u32 {
-    let found = (0..).zip(STORE_KINDS).find(|(_, known)| *known == kind);
-    found.map_or(0, |(index, _)| index)
+fn store_kind(header: &Header) -> StoreErrorKind {
+    let mut subcodes = STORE_SUBCODES.iter();
+    match subcodes.find(|(subcode, _)| *subcode == header.fingerprint) {
+        Some((_, kind)) => *kind,
+        None => *STORE_KINDS
+            .get(header.method as usize)
+            .unwrap_or(&STORE_KINDS[0]),
+    }
 }
 
 fn with_text(text: &mut Arc<str>, why: &Arc<str>, code: u32) -> u32 {
@@ -270,16 +245,7 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         STORE if fingerprint == TOO_LARGE_TO_STORE => {
             AskFault::Store(StoreError::too_large(text()))
         }
-        STORE => {
-            let kind = STORE_KINDS.get(method as usize).unwrap_or(&STORE_KINDS[0]);
-            let refined = REFINEMENTS
-                .iter()
-                .find(|refined| refined.code == fingerprint);
-            AskFault::Store(StoreError::new(
-                refined.map_or(*kind, |refined| refined.kind),
-                text(),
-            ))
-        }
+        STORE => AskFault::Store(StoreError::new(store_kind(&frame.header), text())),
         TOO_LARGE => AskFault::NotSent(SendFault::TooLarge {
             bytes: method as usize,
             limit: fingerprint as usize,
@@ -296,87 +262,45 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::remote::proto::frame::HEADER_BYTES;
 
-    #[test]
-    fn newer_release_is_corrupt_for_older_nodes() {
-        let fault = |kind| AskFault::Store(StoreError::new(kind, "event 1"));
-        let newer = fault(StoreErrorKind::NewerRelease);
-        let bytes = fault_frame(Header::new(Kind::Fault), &newer);
-        let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
-        let mut frame = Frame {
-            header,
-            bytes: bytes.into(),
-        };
-        assert_eq!(fault_of(&frame), newer);
-        // Older nodes do not read this field.
-        frame.header.fingerprint = 0;
-        assert_eq!(fault_of(&frame), fault(StoreErrorKind::Corrupt));
+    fn read(bytes: Vec<u8>) -> AskFault {
+        fault_of(&Frame::split(&mut bytes.into()).unwrap())
     }
 
     #[test]
-    fn incomplete_index_is_unavailable_for_older_nodes() {
-        let fault = |kind| AskFault::Store(StoreError::new(kind, "slug"));
-        let sent = fault(StoreErrorKind::IndexIncomplete);
-        let bytes = fault_frame(Header::new(Kind::Fault), &sent);
-        let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
-        let mut frame = Frame {
-            header,
-            bytes: bytes.into(),
-        };
-        assert_eq!(fault_of(&frame), sent);
-        frame.header.fingerprint = 0;
-        assert_eq!(fault_of(&frame), fault(StoreErrorKind::Unavailable));
-    }
-
-    #[test]
-    fn taken_is_rejected_for_older_nodes() {
-        let fault = |kind| AskFault::Store(StoreError::new(kind, "slug"));
-        let bytes = fault_frame(Header::new(Kind::Fault), &fault(StoreErrorKind::Taken));
-        let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
-        let mut frame = Frame {
-            header,
-            bytes: bytes.into(),
-        };
-        assert_eq!(fault_of(&frame).taken_index(), Some("slug"));
-        frame.header.fingerprint = 0;
-        assert_eq!(fault_of(&frame), fault(StoreErrorKind::Rejected));
-    }
-
-    #[test]
-    fn handler_failure_is_a_store_error_for_older_nodes() {
+    fn faults_with_a_subcode_round_trip_and_are_read_as_0_1_stored_them() {
+        let store = |kind| AskFault::Store(StoreError::new(kind, "why"));
         let cases = [
+            ([14, 0, 0], SendFault::Backpressure.into()),
+            ([14, 0, 1], SendFault::Overloaded.into()),
+            ([14, 0, 2], SendFault::UnknownArgument("why".into()).into()),
+            ([22, 0, 0], store(StoreErrorKind::OutcomeUnknown)),
+            ([22, 1, 0], store(StoreErrorKind::Unavailable)),
+            ([22, 2, 0], store(StoreErrorKind::Superseded)),
+            ([22, 3, 0], store(StoreErrorKind::Corrupt)),
+            ([22, 4, 0], store(StoreErrorKind::Rejected)),
+            ([22, 5, 0], store(StoreErrorKind::Config)),
+            ([22, 3, 1], store(StoreErrorKind::NewerRelease)),
+            ([22, 4, 2], store(StoreErrorKind::KeyReused)),
             (
-                AskFault::Unavailable("db".into()),
-                StoreErrorKind::Unavailable,
+                [22, 4, 3],
+                AskFault::Store(StoreError::too_large(Arc::<str>::from("why"))),
             ),
-            (AskFault::Internal("db".into()), StoreErrorKind::Rejected),
+            ([22, 4, 4], store(StoreErrorKind::Taken)),
+            ([22, 1, 5], store(StoreErrorKind::IndexIncomplete)),
+            ([22, 1, 6], AskFault::Unavailable("why".into())),
+            ([22, 4, 7], AskFault::Internal("why".into())),
         ];
-        for (sent, kind) in cases {
-            let mut bytes = fault_frame(Header::new(Kind::Fault), &sent).into();
-            let mut frame = Frame::split(&mut bytes).unwrap();
-            assert_eq!(fault_of(&frame), sent);
-            // Older nodes ignore a refinement that they do not know.
-            frame.header.fingerprint = u32::MAX;
-            assert_eq!(
-                fault_of(&frame),
-                AskFault::Store(StoreError::new(kind, "db"))
-            );
-            assert_eq!(fault_of(&frame).is_transient(), sent.is_transient());
+        for ([code, method, fingerprint], fault) in cases {
+            let stored = Header {
+                code,
+                method,
+                fingerprint,
+                ..Header::new(Kind::Fault)
+            };
+            assert_eq!(read(frame(stored, &[], b"why")), fault);
+            assert_eq!(read(fault_frame(Header::new(Kind::Fault), &fault)), fault);
         }
-    }
-
-    #[test]
-    fn overloaded_is_backpressure_for_older_nodes() {
-        let bytes = fault_frame(Header::new(Kind::Fault), &SendFault::Overloaded.into());
-        let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
-        let mut frame = Frame {
-            header,
-            bytes: bytes.into(),
-        };
-        assert_eq!(fault_of(&frame), SendFault::Overloaded.into());
-        frame.header.fingerprint = 0;
-        assert_eq!(fault_of(&frame), SendFault::Backpressure.into());
     }
 
     #[test]
@@ -423,15 +347,7 @@ mod tests {
             ),
         ];
         for (sent, received) in cases {
-            let bytes = fault_frame(Header::new(Kind::Fault), &sent);
-            let header = Header::decode(bytes.first_chunk::<HEADER_BYTES>().unwrap()).unwrap();
-            assert_eq!(
-                fault_of(&Frame {
-                    header,
-                    bytes: bytes.into()
-                }),
-                received
-            );
+            assert_eq!(read(fault_frame(Header::new(Kind::Fault), &sent)), received);
         }
     }
 }

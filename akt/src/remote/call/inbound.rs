@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -24,7 +23,6 @@ use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::{Core, UNKNOWN_METHOD};
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{Frame, Header, Kind, NODE_SERVICE, frame};
-use crate::remote::proto::handshake::{EXTENDED, GRAIN_CONTROL, REPLY_FAULTS};
 use crate::remote::proto::protocols;
 use crate::remote::proto::protocols::Found;
 use crate::remote::refs::grain::STOP;
@@ -159,11 +157,7 @@ impl Inbound {
             hops: header.hops,
             sink: self.caller.sink(header.correlation, key),
             deadline: has_timeout.then(|| now() + Duration::from_millis(header.timeout_ms.into())),
-            when_full: if self.caller.supports(EXTENDED) {
-                WhenFull::Report
-            } else {
-                WhenFull::Reject
-            },
+            when_full: WhenFull::Report,
             outsider: self.caller.identity.clone(),
             is_from_client: crate::remote::node_id::is_client(self.from.addr),
             checks_arguments: false,
@@ -208,8 +202,9 @@ impl Inbound {
             .peer
             .read_context(context, &mut call, self.caller.permissions)?;
         // A transaction passes its context on to other calls.
-        if body.has_requester && !call.is_transaction() {
-            let client = body.client.unwrap_or_default();
+        if let Some(client) = body.client
+            && !call.is_transaction()
+        {
             self.caller.add_requester(correlation, client, &mut call);
         }
         if let Some(epoch) = body.epoch {
@@ -341,8 +336,7 @@ impl Inbound {
         key: &[u8],
         mut call: InboundCall,
     ) -> Option<InboundCall> {
-        // The sender has `MANAGE`. An older member forwards a command unchecked and with its origin,
-        // for which the host refuses it.
+        // The sender has `MANAGE`. The host refuses a command that still has an origin.
         if call.method == COMMAND && self.caller.permissions != Permissions::MEMBER {
             call.outsider = crate::actor::Caller::INTERNAL;
         }
@@ -352,14 +346,7 @@ impl Inbound {
                 .call(&**grains, self.from, kind, key, call);
         }
         // A caller that tracks hosts is out of date, as just after a restart at the same address.
-        self.undelivered(
-            call,
-            if self.caller.supports(GRAIN_CONTROL) {
-                SendFault::GrainMoving
-            } else {
-                SendFault::NoGrains
-            },
-        );
+        self.undelivered(call, SendFault::GrainMoving);
         None
     }
 
@@ -397,7 +384,7 @@ impl Inbound {
                 // Deserialization may run user code.
                 let completed = catch_unwind(AssertUnwindSafe(|| match header.kind {
                     Kind::Reply => self.peer.within(|| reply.complete(Ok(frame.body()))),
-                    _ => reply.complete(Err(self.fault_of(&frame))),
+                    _ => reply.complete(Err(fault_of(&frame))),
                 }));
                 if completed.is_err() {
                     tracing::error!(peer = %self.from, "panic while deserializing a reply");
@@ -406,16 +393,6 @@ impl Inbound {
             // The caller may have canceled.
             Some(Waiting::Control(sender)) => drop(sender.send(Ok((self.from, frame)))),
             None => {}
-        }
-    }
-
-    fn fault_of(&self, frame: &Frame) -> AskFault {
-        let is_exact = self.peer.features.load(Ordering::Relaxed) & REPLY_FAULTS != 0;
-        match fault_of(frame) {
-            AskFault::NotSent(fault @ SendFault::TooLarge { .. }) if !is_exact => {
-                AskFault::Refused(fault.to_string().into())
-            }
-            fault => fault,
         }
     }
 

@@ -3,7 +3,6 @@
 //! Serialization happens outside the peer's lock because it can be slow and runs user code.
 
 use std::cell::Cell;
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,12 +21,11 @@ use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::failover::{Failover, Reroute};
 use crate::remote::call::retry::RetryOnce;
 use crate::remote::call::throttle::CallClass;
-use crate::remote::compat::arguments::check_older_host;
 use crate::remote::compat::method_map::{MethodMap, form_code};
 use crate::remote::node_id::is_client;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, grain_lane};
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, Method, MethodId, SetArguments};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, Method, MethodId};
 
 /// The shortest timeout that a header can encode.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(1);
@@ -121,8 +119,6 @@ struct OutboundCall<'a> {
     lane_key: u64,
     /// The handler, which for an envelope is the one inside.
     handler: MethodId,
-    /// Where the handler's arguments begin in the body, if it has any.
-    arguments_offset: Option<usize>,
     reroute: Option<&'a Arc<dyn Reroute>>,
 }
 
@@ -146,7 +142,6 @@ impl<'a> OutboundCall<'a> {
             is_for_client: false,
             lane_key: target.lane_key(),
             handler: MethodId(0),
-            arguments_offset: Some(0),
             reroute: None,
         }
     }
@@ -207,52 +202,15 @@ impl<'a> OutboundCall<'a> {
         let limit = self.peer.message_limit();
         let buffer = &mut self.buffer;
         let peer = self.peer;
-        let mut body = 0..0;
         peer.within(|| {
             write_frame(buffer, header, key, limit, &mut |buffer| {
-                let start = buffer.len();
-                encode(buffer, form)?;
-                body = start..buffer.len();
-                Ok(())
+                encode(buffer, form)
             })
         })
         .map_err(|error| match error {
             EncodeError::TooLarge { bytes, limit } => SendFault::TooLarge { bytes, limit },
             other => SendFault::Encode(other),
-        })?;
-        match (form, self.arguments_offset) {
-            (Encoding::Named, Some(offset)) => self.guard_arguments(body.start + offset..body.end),
-            _ => Ok(()),
-        }
-    }
-
-    /// Keeps the peer from running the call without an argument that is set in this part of the buffer.
-    fn guard_arguments(&mut self, range: Range<usize>) -> Result<(), SendFault> {
-        let Some(core) = self.peer.core.upgrade() else {
-            return Ok(());
-        };
-        let Some(arguments) = self.buffer.as_mut_slice().get_mut(range) else {
-            return Ok(());
-        };
-        // Even an older peer may forward the call to one that reads the mark.
-        if core.system().switches().refuses_unknown_arguments {
-            SetArguments::make_strict(arguments);
-        }
-        if !self.peer.skips_unknown_arguments() {
-            return Ok(());
-        }
-
-        let (_, negotiated) = self.method_map.of(self.handler);
-        let may_differ = match self.target {
-            _ if negotiated == Encoding::Named => true,
-            // A forwarded call has no negotiated encoding.
-            Target::Grain { kind, .. } => core.hosts_other_version(self.peer, kind),
-            Target::Actor { .. } => false,
-        };
-        if may_differ {
-            return check_older_host(core.system(), arguments);
-        }
-        Ok(())
+        })
     }
 }
 
@@ -364,7 +322,7 @@ pub(crate) fn send<P: WireProtocol>(
             Err(local_only(P::from_inbound(call)))
         }
         // A call with an idempotency key is already serialized.
-        Ok(call) => match send_encoded(peer, target, method_map, *call, reroute) {
+        Ok(call) => match forward(peer, target, *call, reroute) {
             Ok(()) => Ok(()),
             Err((fault, call)) => Err(Unsent {
                 fault,
@@ -392,7 +350,7 @@ pub(crate) fn send_erased(
             message.set_inbound(call);
             return Err(SendFault::LocalOnly);
         }
-        return send_encoded(peer, target, method_map, *call, reroute).map_err(|(fault, call)| {
+        return forward(peer, target, *call, reroute).map_err(|(fault, call)| {
             message.set_inbound(Box::new(call));
             fault
         });
@@ -402,31 +360,17 @@ pub(crate) fn send_erased(
     message.encode(&mut outbound)
 }
 
-/// Forwards a call unchanged with its remaining timeout, and relays the reply.
+/// Sends a call in the encoding that it has, with its remaining timeout, and relays the reply.
 ///
 /// # Errors
 /// Returns the call and the reason it could not be forwarded.
 pub(crate) fn forward(
     peer: &Arc<Peer>,
     target: Target<'_>,
-    call: InboundCall,
-    reroute: Option<&Arc<dyn Reroute>>,
-) -> Result<(), (SendFault, InboundCall)> {
-    send_encoded(peer, target, &MethodMap::ALIKE, call, reroute)
-}
-
-/// Sends a call in the encoding that it has. `method_map` only tells whether the peer's handler differs.
-fn send_encoded(
-    peer: &Arc<Peer>,
-    target: Target<'_>,
-    method_map: &MethodMap,
     mut call: InboundCall,
     reroute: Option<&Arc<dyn Reroute>>,
 ) -> Result<(), (SendFault, InboundCall)> {
-    let mut outbound = OutboundCall::new(peer, target, method_map);
-    outbound.arguments_offset = call
-        .arguments()
-        .map(|arguments| call.body.len() - arguments.len());
+    let mut outbound = OutboundCall::new(peer, target, &MethodMap::ALIKE);
     outbound.reroute = reroute;
     outbound.handler = call.keyed_method().unwrap_or(call.method);
     outbound.may_overflow = call.when_full != WhenFull::Reject;

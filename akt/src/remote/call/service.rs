@@ -1,7 +1,7 @@
 //! Typed requests to a node itself, for remote operations and the cluster's protocols.
 //!
-//! A request is a call to a reserved actor ID, so a node that does not serve it, including one of
-//! version 0.1.0, replies `NoSuchActor`.
+//! A request is a call to a reserved actor ID, so a node that does not serve it, such as one that is
+//! still starting, replies `NoSuchActor`.
 
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;

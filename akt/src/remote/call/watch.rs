@@ -3,9 +3,6 @@
 //! The watcher asks a reserved method. The actor's node replies with the stop reason when the actor
 //! terminates, or with an empty body shortly before the ask would time out, and the watcher asks
 //! again. An abandoned watch therefore expires by itself, and a reconnect needs no recovery.
-//!
-//! A 0.1.0 node refuses the method while the actor is alive and reports that it has stopped
-//! afterwards, so the same loop polls it.
 
 use std::pin::pin;
 use std::sync::Arc;

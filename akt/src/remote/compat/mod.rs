@@ -1,6 +1,5 @@
 //! Compatibility between nodes that run different versions of a protocol.
 
-pub(super) mod arguments;
 pub(super) mod method_map;
 pub(super) mod mismatch;
 pub(super) mod registry;

@@ -57,8 +57,10 @@ pub enum OperationError {
     /// This node's certificate does not permit the operation.
     #[error("permission denied for this certificate; see `RemoteBuilder::authorize`")]
     Unauthorized,
-    /// The node runs a version without this operation.
-    #[error("the node does not support this operation; upgrade it")]
+    /// The node does not serve this operation, because it is still starting or is no cluster member.
+    #[error(
+        "the node does not serve this operation; check that it is a cluster member and has started"
+    )]
     Unsupported,
     /// The grain has no activation.
     #[error("the grain is not active; call it first")]

@@ -116,7 +116,9 @@ impl Remote {
         };
         let relatives = self.request(node.addr, &request).await??;
         let reference = |(uid, found): (u64, Bytes)| {
-            let found = Found::decode(&found).ok_or(OperationError::Unsupported)?;
+            let found = Found::decode(&found).ok_or_else(|| {
+                crate::actor::AskFault::Decode("malformed description of an actor".into())
+            })?;
             let reference = self.reference(node, uid, found);
             reference.map_err(|error| OperationError::Arguments(error.to_string()))
         };

@@ -30,7 +30,7 @@ use std::collections::HashMap;
 use std::fmt;
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -51,7 +51,7 @@ use crate::remote::proto::association::{
     AskFailure, Association, CONTROL_LANE, Event, NotQueued, Why,
 };
 use crate::remote::proto::frame::{Frame, Header, Kind, frame, set_correlation};
-use crate::remote::proto::handshake::{EXTENDED, Hello, Refusal};
+use crate::remote::proto::handshake::{Hello, Refusal};
 use crate::remote::proto::lane::{LARGE_FRAME_BYTES, Outgoing, Transmit};
 use crate::remote::proto::link::Ticket;
 use crate::remote::proto::protocols;
@@ -118,8 +118,6 @@ struct DialFailures {
 pub(crate) struct Peer {
     pub(crate) addr: SocketAddr,
     pub(crate) options: Options,
-    /// The feature bits from the latest handshake.
-    pub(super) features: AtomicU64,
     /// Cloned by each forwarded ask that waits for a reply from this peer.
     pub(super) relays: Arc<()>,
     pub(super) tells: flush::Tells,
@@ -179,7 +177,6 @@ impl Peer {
         Self {
             addr,
             options,
-            features: AtomicU64::new(0),
             relays: Arc::default(),
             route: Mutex::default(),
             datacenter: Mutex::default(),
@@ -567,7 +564,6 @@ impl Peer {
             .lock()
             .clone_from(&hello.terms.datacenter);
         let limit = hello.terms.message_limit.unwrap_or(usize::MAX);
-        self.features.store(hello.features, Ordering::Relaxed);
         self.message_limit
             .store(limit.min(self.options.message_bytes), Ordering::Relaxed);
         *self.refusal.lock() = match foreign {
@@ -618,11 +614,7 @@ impl Peer {
 
     /// Cancels the asks that their callers have abandoned, and checks slow ones for a deadlock.
     fn review_asks(&self) {
-        let Some(core) = self
-            .core
-            .upgrade()
-            .filter(|_| self.features.load(Ordering::Relaxed) & EXTENDED != 0)
-        else {
+        let Some(core) = self.core.upgrade() else {
             return;
         };
         let mut abandoned = Vec::new();
@@ -697,7 +689,8 @@ impl Peer {
             &mut *self.refusal.lock(),
             reason.map(|reason| (reason, Arc::clone(&why.text))),
         );
-        if reason.is_some_and(|reason| !reason.is_routine()) && before.is_none() {
+        let is_news = before.map(|(reason, _)| reason) != reason;
+        if is_news && reason.is_some_and(|reason| !reason.is_routine()) {
             tracing::warn!(peer = %self.addr, why = %Sanitized(&why.text), "connection refused");
         }
         self.connections.lock().remove(&ticket);

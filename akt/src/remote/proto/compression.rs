@@ -3,7 +3,6 @@
 use bytes::Bytes;
 
 use crate::remote::proto::frame::{FRAME_ALIGN, Frame, HEADER_BYTES, Header, Kind, frame};
-use crate::remote::proto::handshake::{LZ4, ZSTD};
 use crate::wire::AlignedBuffer;
 
 /// A compression algorithm for outgoing messages.
@@ -17,15 +16,6 @@ pub enum Compression {
 }
 
 impl Compression {
-    pub(crate) fn is_in(self, features: u64) -> bool {
-        features
-            & match self {
-                Self::Lz4 => LZ4,
-                Self::Zstd => ZSTD,
-            }
-            != 0
-    }
-
     /// Returns a `Compressed` frame, or `frames` if that would not be smaller.
     pub(crate) fn pack(self, frames: Bytes) -> Bytes {
         let body = match self {

@@ -49,7 +49,7 @@ pub(crate) enum Kind {
     Hello = 7,
     /// Accepts a hello and identifies the listener.
     Welcome = 8,
-    /// Rejects a hello with a reason.
+    /// Rejects a hello: code is the reason, and method the newest protocol version of the sender.
     Refuse = 9,
     /// Confirms that the dialer uses this connection.
     Confirm = 10,
@@ -69,7 +69,6 @@ pub(crate) enum Kind {
     /// pull, fingerprint the maximum batch size, and code the encoding. Expects a reply;
     /// correlation 0 instead cancels the stream.
     Pull = 17,
-    // The kinds below require the `EXTENDED` feature.
     /// The context of the call that follows on the same stream.
     Context = 18,
     /// The caller no longer waits for the reply with this correlation ID.
@@ -408,15 +407,4 @@ fn context_bytes(frames: &[u8]) -> usize {
     first
         .and_then(|header| Header::decode(header).ok())
         .map_or(0, |header| header.frame_bytes())
-}
-
-/// Removes the frames that a node without the `EXTENDED` feature would reject.
-pub(crate) fn without_extensions(mut frames: Bytes) -> Bytes {
-    let mut kept = Vec::with_capacity(frames.len());
-    while let Some(frame) = Frame::split(&mut frames) {
-        if frame.header.kind as u8 <= Kind::Pull as u8 {
-            kept.extend_from_slice(&frame.bytes);
-        }
-    }
-    kept.into()
 }

@@ -3,6 +3,9 @@
 //! The dialer sends `Hello`, the listener replies with `Welcome` or `Refuse`, and the dialer sends
 //! `Confirm`. The connection is used only after that, which makes simultaneous dials safe; see
 //! `link`.
+//!
+//! Nodes of different protocol versions must be able to refuse each other and to say why. So the
+//! frames `Hello` and `Refuse` keep their layout in every version, and only [`Terms`] can grow.
 
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
@@ -14,36 +17,34 @@ use crate::{
     base::limits,
     remote::{
         NodeId,
+        node_id::is_client,
+        proto::frame::{Frame, Header, Kind, frame},
         proto::protocols::{self, Announced},
     },
     wire::{AlignedBuffer, Wire},
 };
 
 /// Oldest and newest version of this protocol that this build speaks.
-pub(crate) const VERSIONS: (u16, u16) = (1, 1);
-/// Feature bit: the node accepts grain control requests.
-pub(crate) const GRAIN_CONTROL: u64 = 1;
+pub(crate) const VERSIONS: (u16, u16) = (2, 2);
 
-/// The node reports an oversized reply as `ReplyNotSent`, so its `TooLarge` is about the call.
-pub(crate) const REPLY_FAULTS: u64 = 2;
+/// The only protocol version of akt 0.1.
+const VERSION_OF_0_1: u16 = 1;
 
-/// The node reads the frame kinds from `Context` on, and its hello ends with [`Terms`].
-pub(crate) const EXTENDED: u64 = 4;
-/// The node decompresses LZ4.
-pub(crate) const LZ4: u64 = 8;
-/// The node decompresses Zstandard.
-pub(crate) const ZSTD: u64 = 16;
-/// The node refuses a strict call that sets an argument which it does not know.
-pub(crate) const CHECKS_ARGUMENTS: u64 = 32;
-/// The optional features of this build, one bit each. A peer's unknown bits are ignored.
-pub(crate) const FEATURES: u64 =
-    GRAIN_CONTROL | REPLY_FAULTS | EXTENDED | LZ4 | ZSTD | CHECKS_ARGUMENTS;
+const PEER_RUNS_0_1: &str = "the peer runs akt 0.1; upgrading to 0.2 needs a full stop of all nodes and \
+                             clients; see docs/upgrading.md";
+
+/// The same refusal, as the peer shows it.
+const YOU_RUN_0_1: &str = "the peer runs akt 0.2, and this program akt 0.1; upgrading to 0.2 needs a \
+                           full stop of all nodes and clients; see docs/upgrading.md";
+
+/// The unused bytes that follow the versions in a hello.
+const RESERVED: [u8; 8] = [0; 8];
 
 /// The reason a node refused a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum RefusalReason {
-    /// The nodes have no protocol version in common; one of them is too old.
+    /// The nodes have no protocol version in common, as with akt 0.1 and 0.2.
     Version,
     /// The nodes belong to different clusters.
     Cluster,
@@ -97,7 +98,7 @@ impl RefusalReason {
             .map_or(0, |(code, _)| *code)
     }
 
-    /// A reason of a later release reads as `Malformed`; its text is kept.
+    /// An unknown reason reads as `Malformed`; its text is kept.
     pub(crate) fn from_code(code: u32) -> Self {
         Self::ALL
             .iter()
@@ -111,6 +112,8 @@ impl RefusalReason {
 pub(crate) struct Refusal {
     pub(crate) reason: RefusalReason,
     pub(crate) text: String,
+    /// What the peer is told instead, if `text` would mislead it.
+    text_for_peer: Option<&'static str>,
 }
 
 impl Refusal {
@@ -118,7 +121,38 @@ impl Refusal {
         Self {
             reason,
             text: text.into(),
+            text_for_peer: None,
         }
+    }
+
+    fn of_0_1() -> Self {
+        Self {
+            text_for_peer: Some(YOU_RUN_0_1),
+            ..Self::new(RefusalReason::Version, PEER_RUNS_0_1)
+        }
+    }
+
+    pub(crate) fn text_for_peer(&self) -> &str {
+        self.text_for_peer.unwrap_or(&self.text)
+    }
+
+    /// Returns the `Refuse` frame. Its `method` is the newest protocol version of this node.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let header = Header {
+            code: self.reason.code(),
+            method: VERSIONS.1.into(),
+            ..Header::new(Kind::Refuse)
+        };
+        frame(header, &[], self.text_for_peer().as_bytes())
+    }
+
+    /// Reads a `Refuse` frame. akt 0.1 states no version in it, and its text names no fix.
+    pub(crate) fn decode(frame: &Frame) -> Self {
+        let reason = RefusalReason::from_code(frame.header.code);
+        if reason == RefusalReason::Version && frame.header.method == 0 {
+            return Self::of_0_1();
+        }
+        Self::new(reason, frame.text())
     }
 }
 
@@ -126,7 +160,6 @@ impl Refusal {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Hello {
     pub(crate) versions: (u16, u16),
-    pub(crate) features: u64,
     /// See [`format_id`].
     pub(crate) format: u64,
     pub(crate) node: NodeId,
@@ -136,7 +169,7 @@ pub(crate) struct Hello {
     pub(crate) terms: Terms,
 }
 
-/// The part of a hello that version 0.1.0 does not send.
+/// The part of a hello that is encoded by field name, so that it can grow.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Terms {
@@ -171,7 +204,7 @@ impl Hello {
         let mut out = Vec::with_capacity(128);
         out.extend_from_slice(&self.versions.0.to_le_bytes());
         out.extend_from_slice(&self.versions.1.to_le_bytes());
-        out.extend_from_slice(&self.features.to_le_bytes());
+        out.extend_from_slice(&RESERVED);
         out.extend_from_slice(&self.format.to_le_bytes());
         match self.node.addr.ip() {
             IpAddr::V4(ip) => {
@@ -194,9 +227,7 @@ impl Hello {
         );
         out.extend_from_slice(cluster);
         protocols::encode(&self.protocols, &mut out);
-        if self.features & EXTENDED != 0 {
-            out.extend(cbor::encode(&self.terms));
-        }
+        out.extend(cbor::encode(&self.terms));
         out
     }
 
@@ -204,7 +235,7 @@ impl Hello {
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
         let mut input = Input::new(bytes);
         let versions = (input.u16()?, input.u16()?);
-        let features = input.u64()?;
+        input.bytes(RESERVED.len())?;
         let format = input.u64()?;
         let ip = match input.array::<1>()? {
             [4] => IpAddr::V4(Ipv4Addr::from(input.array::<4>()?)),
@@ -222,15 +253,15 @@ impl Hello {
         }
         let cluster = core::str::from_utf8(input.bytes(len)?).ok()?.to_owned();
         let protocols = protocols::read(&mut input)?;
-        let terms = if features & EXTENDED == 0 {
-            Terms::default()
-        } else {
-            cbor::decode(input.rest()).ok()?
+        let terms = match cbor::decode(input.rest()) {
+            Ok(terms) => terms,
+            // Such a peer is refused for its version, which says more than "malformed".
+            Err(_) if !overlap(VERSIONS, versions) => Terms::default(),
+            Err(_) => return None,
         };
         Some(Self {
             terms,
             versions,
-            features,
             format,
             node,
             cluster,
@@ -248,13 +279,23 @@ impl Hello {
             .filter(|theirs| *theirs != ours)
     }
 
+    /// Returns `true` if the peer could be a member of this node's cluster, whatever its version.
+    pub(crate) fn is_of_same_cluster(&self, theirs: &Self) -> bool {
+        self.cluster == theirs.cluster
+            && self.foreign(theirs).is_none()
+            && !is_client(theirs.node.addr)
+    }
+
     /// Checks compatibility with `theirs`. Checks that depend on connection state are in `link`.
     pub(crate) fn judge(&self, theirs: &Self) -> Result<(), Refusal> {
         let ours = self.versions;
         let other = theirs.versions;
-        if ours.1 < other.0 || other.1 < ours.0 {
+        if other.1 == VERSION_OF_0_1 {
+            return Err(Refusal::of_0_1());
+        }
+        if !overlap(ours, other) {
             let text = format!(
-                "incompatible protocol versions: this node supports {}..={}, the peer {}..={}; upgrade the older one",
+                "incompatible protocol versions: this node supports {}..={}, the peer {}..={}; see docs/upgrading.md",
                 ours.0, ours.1, other.0, other.1
             );
             return Err(Refusal::new(RefusalReason::Version, text));
@@ -279,6 +320,10 @@ impl Hello {
         }
         Ok(())
     }
+}
+
+fn overlap(ours: (u16, u16), theirs: (u16, u16)) -> bool {
+    theirs.0 <= ours.1 && ours.0 <= theirs.1
 }
 
 /// A cursor over bytes.

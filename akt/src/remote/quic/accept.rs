@@ -21,6 +21,9 @@ use crate::remote::quic::abandoned::{Handshake, Unfinished};
 use crate::remote::quic::connection::Established;
 use crate::remote::quic::endpoint::{CLOSE_CODE, Port, QuicEndpoint, why_of};
 use crate::remote::quic::{connection, handshake};
+use crate::system::Recurring;
+
+const WARNINGS_PER_MINUTE: u32 = 5;
 
 struct Capacity {
     handshakes: Arc<Semaphore>,
@@ -144,7 +147,8 @@ impl Core {
                     handshake::refuse(&opened.connection, &mut opened.control, &refusal),
                 )
                 .await;
-                opened.connection.close(CLOSE_CODE, refusal.text.as_bytes());
+                let text = refusal.text_for_peer();
+                opened.connection.close(CLOSE_CODE, text.as_bytes());
                 return Err(refusal.into());
             }
         };
@@ -184,7 +188,15 @@ impl Core {
         if opened.permissions == Permissions::NONE {
             return Err(unauthorized());
         }
-        self.hello.judge(&opened.hello)?;
+        if let Err(refusal) = self.hello.judge(&opened.hello) {
+            if refusal.reason == RefusalReason::Version
+                && opened.permissions == Permissions::MEMBER
+                && self.hello.is_of_same_cluster(&opened.hello)
+            {
+                self.note_incompatible_member(opened.hello.node.addr, &refusal.text);
+            }
+            return Err(refusal);
+        }
         opened.permissions = self.admit_across(&opened.hello, certificate)?;
         let is_foreign = self.foreign(&opened.hello).is_some();
         let node = &mut opened.hello.node;
@@ -212,11 +224,23 @@ impl Core {
     }
 
     fn log_refusal(&self, peer: SocketAddr, why: &Why) {
-        if why.reason.is_none_or(RefusalReason::is_routine) {
+        let Some(reason) = why.reason.filter(|reason| !reason.is_routine()) else {
             tracing::debug!(%peer, why = %Sanitized(&why.text), "discarded an incoming connection");
-        } else {
-            self.stats.refused();
-            tracing::warn!(%peer, reason = ?why.reason, why = %Sanitized(&why.text), "an incoming connection was refused");
+            return;
+        };
+        self.stats.refused();
+
+        // A refused peer dials again and again. One of another version must not hide the others.
+        let problem = Recurring {
+            topic: "refused connection",
+            subject: match reason {
+                RefusalReason::Version => "version",
+                _ => "other",
+            },
+            lines_per_minute: WARNINGS_PER_MINUTE,
+        };
+        if let Some(line) = self.system().line_for(problem) {
+            tracing::warn!(%peer, ?reason, why = %Sanitized(&why.text), omitted = line.omitted, "an incoming connection was refused");
         }
     }
 }

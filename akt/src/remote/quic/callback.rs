@@ -10,7 +10,7 @@
 //! 3. The node keeps its old stream until then, so a peer that is only slow loses no packet.
 //!
 //! Only the two nodes and the path between them know the connection ID, and a callback never displaces
-//! a stream. Releases before 0.1.5 take a callback for an incoming link, and discard its packet.
+//! a stream.
 
 use std::time::Duration;
 

@@ -74,13 +74,7 @@ pub(super) async fn run(
     }
     let certificate = || PeerCertificate::new(&chain_of(&connection)?, false);
     let identity = identify(permissions, certificate, core.foreign(&hello));
-    let caller = Arc::new(Caller::new(
-        Arc::clone(&peer),
-        node,
-        hello.features,
-        permissions,
-        identity,
-    ));
+    let caller = Arc::new(Caller::new(Arc::clone(&peer), node, permissions, identity));
     core.heard(&peer, |theirs| theirs.greeted(hello.protocols));
     core.connection_changed(1);
     let shared = Shared {

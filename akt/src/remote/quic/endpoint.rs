@@ -26,8 +26,7 @@ use crate::remote::quic::socket::{MAX_UDP_PAYLOAD, Socket, SocketEnd};
 use crate::remote::quic::tcp::{self, Tcp, TcpSocket};
 use crate::remote::{RemoteError, Transport};
 
-/// The ALPN identifier. It changes only if older nodes could not even refuse the handshake
-/// correctly.
+/// The ALPN identifier. It is the same for all protocol versions, so that a refusal can say why.
 const ALPN: &[u8] = b"akt/1";
 /// The flow-control window per lane, sized for 3 Gbit/s at 10 ms.
 const STREAM_WINDOW: u32 = 4 * 1024 * 1024;

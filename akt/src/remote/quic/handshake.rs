@@ -116,9 +116,7 @@ pub(crate) async fn introduce(
             let told = ours.protocols.len();
             Ok((theirs, Control { send, recv, told }))
         }
-        Kind::Refuse => {
-            Err(Refusal::new(RefusalReason::from_code(answer.header.code), answer.text()).into())
-        }
+        Kind::Refuse => Err(Refusal::decode(&answer).into()),
         other => Err(Refusal::new(
             RefusalReason::Malformed,
             format!("expected a Welcome frame, found {other:?}"),
@@ -185,15 +183,7 @@ pub(crate) async fn welcome(control: &mut Control, ours: &Hello) -> bool {
 
 /// Sends a refusal and waits until the dialer has received it.
 pub(crate) async fn refuse(connection: &Connection, control: &mut Control, refusal: &Refusal) {
-    let header = Header {
-        code: refusal.reason.code(),
-        ..Header::new(Kind::Refuse)
-    };
-    let told = control
-        .send
-        .write_all(&frame(header, &[], refusal.text.as_bytes()))
-        .await
-        .is_ok();
+    let told = control.send.write_all(&refusal.encode()).await.is_ok();
     if told && control.send.finish().is_ok() {
         // The peer closes once it has read the reason; closing from here could overtake it.
         connection.closed().await;

@@ -21,6 +21,8 @@ pub(super) mod renewal;
 mod repoll;
 pub(crate) mod socket;
 mod tcp;
+#[cfg(test)]
+pub(super) mod tests;
 #[cfg(target_os = "linux")]
 mod udp;
 mod writer;

@@ -16,8 +16,7 @@ use crate::base::limits;
 use crate::dispatch::{Linger, LingerLimit, task};
 use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::compression::Compression;
-use crate::remote::proto::frame::{Frame, Header, Kind, frame, without_extensions};
-use crate::remote::proto::handshake::EXTENDED;
+use crate::remote::proto::frame::{Frame, Header, Kind, frame};
 use crate::remote::quic::connection::Shared;
 use crate::remote::quic::driver;
 
@@ -119,9 +118,7 @@ impl Shared {
     ) -> Option<()> {
         for chunk in &mut *chunks {
             let frames = std::mem::take(chunk);
-            *chunk = if !self.caller.supports(EXTENDED) {
-                without_extensions(frames)
-            } else if frames.len() >= limits::REMOTE_BULK_BYTES {
+            *chunk = if frames.len() >= limits::REMOTE_BULK_BYTES {
                 self.start_transfer(frames, transfers).await?
             } else if let Some(compression) = self.compression(&frames) {
                 compression.pack(frames)
@@ -136,9 +133,11 @@ impl Shared {
     fn compression(&self, frames: &[u8]) -> Option<Compression> {
         let options = &self.core.options;
         let sizes = options.compression_bytes..=self.peer.message_limit();
-        options.compression.filter(|compression| {
-            sizes.contains(&frames.len()) && compression.is_in(self.caller.features)
-        })
+        if sizes.contains(&frames.len()) {
+            options.compression
+        } else {
+            None
+        }
     }
 
     /// Sends a large message on a new stream, and returns its placeholder for the lane.

@@ -41,10 +41,8 @@ pub(crate) fn hash_of(kind: KindId, key: &[u8]) -> u64 {
 
 /// Returns the display path for a grain whose key cannot be decoded. The key is untrusted input.
 pub(crate) fn unread_path(kind: &dyn fmt::Display, key: &[u8]) -> ActorPath {
-    let mut path = format!("/grain/{kind}/0x");
-    for byte in key.iter().take(SHOWN_KEY_BYTES) {
-        path.push_str(&format!("{byte:02x}"));
-    }
+    let shown = key.get(..SHOWN_KEY_BYTES).unwrap_or(key);
+    let mut path = format!("/grain/{kind}/0x{}", hex::encode(shown));
     if key.len() > SHOWN_KEY_BYTES {
         path.push('…');
     }
@@ -154,7 +152,7 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
     fn default_timeout(&self) -> Option<DefaultTimeout> {
         let core = self.node.upgrade()?;
         let system = core.system();
-        if !system.switches().times_out_local_grain_asks || is_named(self.kind, &self.key) {
+        if is_named(self.kind, &self.key) {
             return None;
         }
         Some(DefaultTimeout {

@@ -26,8 +26,7 @@ use crate::remote::{NodeId, OperationError, Remote, cbor};
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
 
-/// Finds the actor. For a name, the body is the protocol that the actor must have. A host of version
-/// 0.1.3 or earlier replies to that with an empty body, and refuses the method for a grain.
+/// Finds the actor. For a name, the body is the protocol that the actor must have.
 pub(crate) const LOCATE: MethodId = MethodId::of("akt.name.check");
 /// Applies the [`Command`] in the body.
 pub(crate) const COMMAND: MethodId = MethodId::of("akt.remote.command");
@@ -117,14 +116,14 @@ impl ReplySink for LocatedSink {
         let mut body = AlignedBuffer::new();
         let written = encode(&mut body).ok();
         let decoded = written.and_then(|()| cbor::decode::<Located>(body.as_slice()).ok());
-        let located = decoded.unwrap_or(Err(OperationError::Unsupported));
+        let located =
+            decoded.unwrap_or_else(|| Err(AskFault::Decode("malformed location".into()).into()));
         let _ = outcome.send(located.map(|found| Incarnation { local, ..found }));
     }
 
     fn fault(self: Box<Self>, fault: AskFault) {
         let _ = self.outcome.send(Err(match fault {
             AskFault::NotSent(SendFault::NoSuchActor) => OperationError::NoSuchActor,
-            AskFault::Refused(_) => OperationError::Unsupported,
             fault => fault.into(),
         }));
     }
@@ -205,8 +204,6 @@ impl Locator {
                     }
                 }
                 Ok(_) | Err(OperationError::NoSuchActor) => return reason,
-                // An older host tells only that the name exists, so it is polled.
-                Err(OperationError::Unsupported) => reason = StopReason::AlreadyStopped,
                 Err(_) if self.system.is_shutting_down() => return reason,
                 // The actor may be alive, so the watch continues.
                 Err(error) if !error.is_transient() && !has_warned => {

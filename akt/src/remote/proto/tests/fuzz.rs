@@ -6,7 +6,7 @@ use crate::base::rng::Rng;
 use crate::remote::proto::frame::{
     FRAME_ALIGN, FrameError, HEADER_BYTES, Header, Kind, frame, set_correlation,
 };
-use crate::remote::proto::handshake::{FEATURES, Hello, RefusalReason, Terms, VERSIONS, format_id};
+use crate::remote::proto::handshake::{Hello, Refusal, RefusalReason, Terms, VERSIONS, format_id};
 use crate::remote::proto::reader::{FrameReader, Read};
 
 const SEED: u64 = 0x00a4_7f4a_3e00_0001;
@@ -221,7 +221,6 @@ fn hello(port: u16) -> Hello {
     Hello {
         terms: Terms::default(),
         versions: VERSIONS,
-        features: FEATURES,
         format: format_id(),
         node: node(port, 77),
         cluster: "flights".into(),
@@ -248,7 +247,7 @@ fn handshakes_round_trip_and_are_validated() {
     let reason = |theirs: Hello| ours.judge(&theirs).unwrap_err().reason;
     assert_eq!(
         reason(Hello {
-            versions: (2, 3),
+            versions: (3, 4),
             ..theirs.clone()
         }),
         RefusalReason::Version
@@ -279,4 +278,82 @@ fn handshakes_round_trip_and_are_validated() {
         RefusalReason::Cluster
     );
     assert_eq!(RefusalReason::from_code(999), RefusalReason::Malformed);
+}
+
+/// Returns a hello of node 127.0.0.1:1 in the cluster `flights`, in the layout of akt 0.1.
+fn hello_in_the_first_layout(version: u8, features: u8, terms: &[u8]) -> Vec<u8> {
+    [
+        &[version, 0, version, 0][..],
+        &[features, 0, 0, 0, 0, 0, 0, 0],
+        &format_id().to_le_bytes(),
+        &[4, 127, 0, 0, 1, 1, 0],
+        &77_u64.to_le_bytes(),
+        b"\x07\0flights",
+        &[0, 0],
+        terms,
+    ]
+    .concat()
+}
+
+#[test]
+fn hello_keeps_the_layout_that_0_1_reads() {
+    let mut ours = hello(1);
+    ours.node.addr = ([127, 0, 0, 1], 1).into();
+    ours.protocols.clear();
+    assert!(
+        ours.encode()
+            .starts_with(&hello_in_the_first_layout(2, 0, &[]))
+    );
+}
+
+#[test]
+fn hello_of_0_1_is_refused_for_its_version() {
+    let mut ours = hello(2);
+    ours.terms.datacenter = Some("east".into());
+    let terms = |datacenter: Option<&str>| {
+        crate::remote::cbor::encode(&Terms {
+            datacenter: datacenter.map(str::to_owned),
+            ..Terms::default()
+        })
+    };
+    for (sender, features, terms, is_of_same_cluster) in [
+        ("0.1.0", 0, Vec::new(), true),
+        ("0.1.5", 63, terms(None), true),
+        ("0.1.5 in this datacenter", 63, terms(Some("east")), true),
+        (
+            "0.1.5 in another datacenter",
+            63,
+            terms(Some("west")),
+            false,
+        ),
+    ] {
+        let theirs = Hello::decode(&hello_in_the_first_layout(1, features, &terms)).expect(sender);
+        let refusal = ours.judge(&theirs).unwrap_err();
+        assert_eq!(refusal.reason, RefusalReason::Version, "{sender}");
+        assert!(
+            refusal.text.starts_with("the peer runs akt 0.1;"),
+            "{sender}"
+        );
+        assert_eq!(
+            ours.is_of_same_cluster(&theirs),
+            is_of_same_cluster,
+            "{sender}"
+        );
+    }
+}
+
+#[test]
+fn refusal_for_a_later_version_does_not_name_0_1() {
+    let later = Hello {
+        versions: (3, 3),
+        ..hello(2)
+    };
+    let refusal = later.judge(&hello(1)).unwrap_err();
+    let frame = crate::remote::proto::frame::Frame::split(&mut refusal.encode().into()).unwrap();
+    assert_eq!(Refusal::decode(&frame), refusal);
+    assert!(
+        refusal.text.contains("3..=3, the peer 2..=2"),
+        "{}",
+        refusal.text
+    );
 }
