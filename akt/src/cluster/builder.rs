@@ -19,10 +19,11 @@ use crate::cluster::gossip::Carrier;
 use crate::cluster::handle::Cluster;
 use crate::cluster::launch::{Link, Settings, launch};
 use crate::cluster::member::{APP_VERSION, RESERVED, ROLE};
-use crate::remote::{Evidence, GossipPort, NodeId, Remote, dns};
+use crate::remote::{Evidence, GossipPort, IncompatibleMember, NodeId, Remote, dns};
 use crate::system::ActorSystem;
 
-/// Options for joining a cluster, created by [`Cluster::builder`].
+/// Options for joining a cluster, which [`NodeBuilder::cluster`](crate::node::NodeBuilder::cluster)
+/// changes.
 #[derive(Debug, Clone)]
 #[must_use]
 pub struct ClusterBuilder {
@@ -42,35 +43,19 @@ impl ClusterBuilder {
         }
     }
 
-    /// Sets the seed addresses used to discover the cluster.
-    ///
-    /// One reachable seed is enough; list several to tolerate failures. All nodes can use the same
-    /// list, even if it includes their own address.
-    ///
-    /// A node that is *first* in its own list, or has no seeds, starts a new cluster if it finds
-    /// none. Every other node waits for a member to respond.
-    ///
-    /// A first seed that restarts while it is cut off therefore starts a second cluster, unless it has
-    /// a [data directory](Self::data_dir). Prefer [`seed_hosts`](Self::seed_hosts), or set
-    /// [`expected_size`](Self::expected_size), so that a majority is needed instead.
-    pub fn seeds(mut self, seeds: impl IntoIterator<Item = SocketAddr>) -> Self {
-        self.settings.seeds = seeds.into_iter().collect();
-        self
-    }
-
     /// Sets the seeds as `host:port`, in place of any [`discovery`](Self::discovery) provider. Names
     /// are resolved continuously.
     ///
     /// Give every node the same list. A new cluster forms once a majority of the seeds is running.
-    pub fn seed_hosts(mut self, hosts: impl IntoIterator<Item: ToString>) -> Self {
+    pub fn seeds(mut self, hosts: impl IntoIterator<Item: ToString>) -> Self {
         let hosts: BTreeSet<_> = hosts.into_iter().map(|host| host.to_string()).collect();
         if let Some(host) = hosts.iter().find(|host| !dns::is_host_port(host)) {
             self.invalid = Some(format!("seed {host:?}: expected host:port"));
         }
-        if self.settings.discovery.is_some() && self.settings.seed_hosts == 0 {
+        if self.settings.discovery.is_some() && self.settings.seed_count == 0 {
             tracing::warn!("the discovery provider is ignored because seeds are set; remove one");
         }
-        self.settings.seed_hosts = hosts.len();
+        self.settings.seed_count = hosts.len();
         self.settings.discovery =
             (!hosts.is_empty()).then(|| Provider(Arc::new(Static::new(hosts))));
         self
@@ -78,13 +63,11 @@ impl ClusterBuilder {
 
     /// Finds other nodes through `provider`. Requires [`expected_size`](Self::expected_size).
     pub fn discovery(mut self, provider: impl Discovery) -> Self {
-        if self.settings.seed_hosts > 0 {
-            tracing::warn!(
-                "`seed_hosts` is ignored because a discovery provider is set; remove one"
-            );
+        if self.settings.seed_count > 0 {
+            tracing::warn!("`seeds` is ignored because a discovery provider is set; remove one");
         }
         self.settings.discovery = Some(Provider(Arc::new(provider)));
-        self.settings.seed_hosts = 0;
+        self.settings.seed_count = 0;
         self
     }
 
@@ -137,10 +120,10 @@ impl ClusterBuilder {
 
     /// States the application's version, such as `env!("CARGO_PKG_VERSION")` or a commit hash.
     ///
-    /// A projection that is rebuilt during a rolling upgrade runs on only one version.
-    /// akt also reports it in [`Member::app_version`](crate::cluster::Member::app_version), the
-    /// admin server's members table and the metric `akt_build_info`. It must have 1 to
-    /// [`APP_VERSION_BYTES_MAX`](limits::APP_VERSION_BYTES_MAX) bytes and no control characters.
+    /// A projection that is rebuilt during a rolling upgrade runs on only one version. akt also
+    /// reports it in [`Member::app_version`](crate::cluster::Member::app_version), the admin
+    /// server's members table and the metric `akt_build_info`. It must have 1 to 128 bytes and no
+    /// control characters.
     pub fn app_version(mut self, version: impl Into<String>) -> Self {
         Arc::make_mut(&mut self.settings.metadata).insert(APP_VERSION.to_owned(), version.into());
         self
@@ -165,7 +148,7 @@ impl ClusterBuilder {
             self.invalid = Some(format!("`app_version` {reason}"));
         }
         if settings.discovery.is_some()
-            && settings.seed_hosts == 0
+            && settings.seed_count == 0
             && settings.expected_size.is_none()
         {
             self.invalid = Some("`discovery` requires `expected_size`".to_owned());
@@ -182,7 +165,7 @@ impl ClusterBuilder {
         Ok(disk)
     }
 
-    /// Like [`Cluster::single_node`], with this builder's roles and data directory.
+    /// Starts a single-node cluster without networking, with this builder's roles and data directory.
     pub(crate) async fn start_alone(mut self, system: &ActorSystem) -> Result<Cluster, JoinError> {
         if self.settings.discovery.is_some() {
             self.invalid = Some("`discovery` requires `listen`".to_owned());
@@ -200,15 +183,13 @@ impl ClusterBuilder {
 
     /// Sets the node's display name. Defaults to its address.
     ///
-    /// The name need not be unique and is limited to
-    /// [`NODE_NAME_BYTES_MAX`](crate::base::limits::NODE_NAME_BYTES_MAX) bytes.
+    /// The name need not be unique and is limited to 64 bytes.
     pub fn name(mut self, name: impl Into<String>) -> Self {
         self.settings.name = Some(name.into());
         self
     }
 
-    /// Sets the interval between gossip rounds. Defaults to
-    /// [`GOSSIP_INTERVAL`](crate::base::limits::GOSSIP_INTERVAL).
+    /// Sets the interval between gossip rounds. Defaults to 200 ms.
     ///
     /// The minimum is 10 ms. Use the same value on all nodes.
     pub fn gossip_interval(mut self, interval: Duration) -> Self {
@@ -216,8 +197,8 @@ impl ClusterBuilder {
         self
     }
 
-    /// Sets how long a member can go without a heartbeat before it is suspected. Defaults to
-    /// [`SUSPECT_AFTER`](crate::base::limits::SUSPECT_AFTER).
+    /// Sets how long a member can go without a heartbeat before it is suspected. Defaults to 3
+    /// seconds.
     ///
     /// A member with a history of slow heartbeats gets up to twice as long.
     pub fn suspect_after(mut self, silence: Duration) -> Self {
@@ -225,8 +206,8 @@ impl ClusterBuilder {
         self
     }
 
-    /// Sets how long a member can go without a heartbeat before it is marked down. Defaults to
-    /// [`DOWN_AFTER`](crate::base::limits::DOWN_AFTER).
+    /// Sets how long a member can go without a heartbeat before it is marked down. Defaults to 6
+    /// seconds.
     ///
     /// The value is at least [`suspect_after`](Self::suspect_after). Any extra time that a slow
     /// member gets before it is suspected is added here too.
@@ -260,9 +241,8 @@ impl ClusterBuilder {
     /// Sets how long this node's strict grains and cluster-wide actors may run after it has lost
     /// contact with the control log, and so how long other nodes wait before they take over.
     ///
-    /// It must be at least [`LEASE_TTL_MIN`](limits::LEASE_TTL_MIN), and at most the default,
-    /// [`LEASE_TTL`](limits::LEASE_TTL). The control log's heartbeats and elections speed up in
-    /// proportion. Nodes can safely have different values.
+    /// It must be at least 1 second, and at most the default, 5 seconds. The control log's
+    /// heartbeats and elections speed up in proportion. Nodes can safely have different values.
     ///
     /// With a shorter lease, a shorter pause or network fault stops those actors. Failover also waits
     /// for [`down_after`](Self::down_after).
@@ -274,10 +254,9 @@ impl ClusterBuilder {
         self
     }
 
-    /// Sets how long [`start`](Self::start) waits for a seed. Defaults to
-    /// [`JOIN_DEADLINE`](crate::base::limits::JOIN_DEADLINE).
-    pub fn join_deadline(mut self, deadline: Duration) -> Self {
-        self.settings.join_deadline = deadline;
+    /// Sets how long [`start`](Self::start) waits for a cluster to respond or form.
+    pub(crate) fn join_timeout(mut self, timeout: Duration) -> Self {
+        self.settings.join_timeout = timeout;
         self
     }
 
@@ -288,7 +267,7 @@ impl ClusterBuilder {
     ///
     /// # Cancellation
     /// Dropping the future cancels the join.
-    pub async fn start(self, remote: &Remote) -> Result<Cluster, JoinError> {
+    pub(crate) async fn start(self, remote: &Remote) -> Result<Cluster, JoinError> {
         self.start_boxed(remote).await
     }
 
@@ -344,6 +323,10 @@ impl Carrier for GossipPort {
 
     fn canonical(&self, addr: SocketAddr) -> SocketAddr {
         Self::canonical(self, addr)
+    }
+
+    fn incompatible_member(&self, contacts: &[SocketAddr]) -> Option<IncompatibleMember> {
+        Self::incompatible_member(self, contacts)
     }
 
     fn send(&self, to: SocketAddr, bytes: Bytes) {

@@ -1,7 +1,6 @@
 //! Detects that only some members have set `authorize_call`.
 //!
-//! A member of an earlier release announces no policy even if it has one. So only a member that
-//! lacks a policy can be sure of the mistake, and only that member reports it.
+//! The member that lacks a policy reports the mistake, because it is the one to change.
 
 use std::sync::Arc;
 

@@ -5,6 +5,9 @@
 //!
 //! A node that only names others as its seeds never founds one. It says so in gossip, and is then
 //! passed over, because it and the founder would otherwise wait for each other.
+//!
+//! No node founds a cluster while it knows of a running member with another protocol version. It
+//! cannot gossip with that member's cluster, and would run the same grains a second time.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -21,6 +24,7 @@ use crate::cluster::event::MemberEvent;
 use crate::cluster::gossip::Carrier;
 use crate::cluster::launch::Settings;
 use crate::cluster::proto::{Founding, Join, View};
+use crate::remote::{IncompatibleMember, RefusalReason};
 
 /// The number of absent seeds that are contacted per tick.
 const SEEDS_PER_TICK: usize = 4;
@@ -29,9 +33,6 @@ const FORMER_INTERVAL: usize = 10;
 const FORMER_MAX: usize = 64;
 /// The multiple of `down_after` after which absent members no longer count toward the known size.
 const SHRINK_AFTER: u32 = 10;
-/// The multiple of the founding wait that a node without seeds leaves to nodes of older versions:
-/// one for them to found a cluster, and one for the news to arrive.
-const OLD_NODE_WAITS: u32 = 2;
 
 /// What a data directory records about the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -48,9 +49,6 @@ pub(super) struct Contacts {
     former: VecDeque<SocketAddr>,
     ticks: usize,
     majority_since: Option<Duration>,
-    /// The waiting nodes that count toward a majority.
-    waiting: BTreeSet<SocketAddr>,
-    waiting_changed: Duration,
     /// The number of members, and when it last changed.
     members: (usize, Duration),
 }
@@ -75,18 +73,12 @@ impl Contacts {
             former,
             ticks: 0,
             majority_since: None,
-            waiting: BTreeSet::new(),
-            waiting_changed: Duration::ZERO,
             members: (0, Duration::ZERO),
         }
     }
 
     pub(super) fn seeds(&self) -> Vec<SocketAddr> {
-        [
-            &self.settings.seeds[..],
-            &self.discovered.borrow().addresses,
-        ]
-        .concat()
+        self.discovered.borrow().addresses.clone()
     }
 
     pub(super) fn observe(&mut self, event: &MemberEvent) {
@@ -145,17 +137,10 @@ impl Contacts {
     }
 
     /// Returns the number of nodes that the cluster is known to have.
-    fn size(&self) -> usize {
+    pub(super) fn size(&self) -> usize {
         self.settings
             .expected_size
-            .unwrap_or(self.settings.remembered.size.max(self.settings.seed_hosts))
-    }
-
-    /// Like `size`, but a first seed that may found the cluster alone cannot found its control log alone.
-    pub(super) fn initial_size(&self) -> usize {
-        self.settings
-            .expected_size
-            .unwrap_or(self.size().max(self.settings.seeds.len()))
+            .unwrap_or(self.settings.remembered.size.max(self.settings.seed_count))
     }
 
     /// Returns a lower known size once a majority of `known` has run without the rest for a while.
@@ -166,8 +151,7 @@ impl Contacts {
         if self.members.0 != members {
             self.members = (members, now);
         }
-        let seeds = settings.seed_hosts.max(settings.seeds.len());
-        let size = members.max(settings.expected_size.unwrap_or(seeds));
+        let size = members.max(settings.expected_size.unwrap_or(settings.seed_count));
         let delay = settings.down_after.max(settings.suspect_after);
         let is_stable = now.saturating_sub(self.members.1) >= delay.saturating_mul(SHRINK_AFTER);
         (size < known && members > known / 2 && is_stable).then_some(size)
@@ -188,16 +172,9 @@ impl Contacts {
             .map(|seed| carrier.canonical(seed))
             .collect();
         let needed = self.size() / 2 + 1;
-        let seed_count = seeds.len().max(self.settings.seed_hosts);
+        let seed_count = seeds.len().max(self.settings.seed_count);
         if self.settings.expected_size.is_some() || seed_count == 0 || waiting.len() < needed {
             return (waiting, needed);
-        }
-        // The first of a list of socket addresses needs no other seed. It may therefore be running
-        // behind a partition, so the others cannot found a cluster unless they remember one.
-        match self.settings.seeds.first() {
-            Some(first) if carrier.canonical(*first) == self.me => return ([self.me].into(), 1),
-            Some(_) if self.size() <= 1 => return (BTreeSet::new(), 1),
-            _ => {}
         }
         (&waiting & &seeds, seed_count / 2 + 1)
     }
@@ -209,30 +186,21 @@ impl Contacts {
         if self.settings.expected_size.is_some() || seeds.is_empty() {
             return true;
         }
-        let is_me = |seed: &SocketAddr| carrier.canonical(*seed) == self.me;
-        match self.settings.seeds.first() {
-            Some(first) if self.size() <= 1 => is_me(first),
-            _ => seeds.iter().any(is_me),
-        }
+        seeds.iter().any(|seed| carrier.canonical(*seed) == self.me)
     }
 
-    /// Returns `true` if a waiting node with a lower address may found the cluster instead.
-    fn defers(&self, now: Duration, view: &View, founding_wait: Duration) -> bool {
-        // An older node does not say whether it may found a cluster. If it can, it does so soon
-        // after the last node arrives. Only a node without seeds relies on this timing, since the
-        // nodes that name it would otherwise never start.
-        let is_seedless = self.settings.seeds.is_empty() && self.settings.discovery.is_none();
-        let have_old_nodes_declined = is_seedless
-            && now.saturating_sub(self.waiting_changed)
-                >= founding_wait.saturating_mul(OLD_NODE_WAITS);
+    /// Returns `true` if one of the `waiting` nodes has a lower address, and may found the cluster
+    /// instead. It need not have a majority: it may remember a larger cluster than this node does.
+    fn defers(&self, now: Duration, view: &View, waiting: &BTreeSet<SocketAddr>) -> bool {
         view.joining(now)
-            .filter(|joiner| joiner.addr < self.me && self.waiting.contains(&joiner.addr))
-            .any(|joiner| match joiner.founding {
-                // Even if it lacks a majority: it may remember a larger cluster than this node does.
-                Founding::Eligible => true,
-                Founding::Ineligible => false,
-                Founding::Unknown => !have_old_nodes_declined,
-            })
+            .filter(|joiner| joiner.addr < self.me && waiting.contains(&joiner.addr))
+            .any(|joiner| joiner.founding != Founding::Ineligible)
+    }
+
+    fn incompatible_member(&self, carrier: &dyn Carrier) -> Option<IncompatibleMember> {
+        let mut contacts = self.seeds();
+        contacts.extend(&self.former);
+        carrier.incompatible_member(&contacts)
     }
 
     pub(super) fn update(
@@ -243,13 +211,10 @@ impl Contacts {
         carrier: &dyn Carrier,
     ) {
         let (waiting, needed) = self.count(now, view, carrier);
-        if waiting != self.waiting {
-            self.waiting = waiting;
-            self.waiting_changed = now;
-        }
-        let leads = self.waiting.len() >= needed
-            && self.waiting.contains(&self.me)
-            && !self.defers(now, view, join.founding_wait);
+        let leads = waiting.len() >= needed
+            && waiting.contains(&self.me)
+            && !self.defers(now, view, &waiting)
+            && self.incompatible_member(carrier).is_none();
         self.majority_since = leads.then(|| self.majority_since.unwrap_or(now));
         // The delay lets a lower address, or a founder that needs no majority, become known.
         join.founder = self
@@ -258,13 +223,21 @@ impl Contacts {
     }
 
     pub(super) fn failure(&self, now: Duration, view: &View, carrier: &dyn Carrier) -> JoinError {
+        if let Some(IncompatibleMember { addr, text }) = self.incompatible_member(carrier) {
+            return JoinError::Refused {
+                seed: addr,
+                reason: RefusalReason::Version,
+                text,
+            };
+        }
+
         let (waiting, needed) = self.count(now, view, carrier);
         let tried: Vec<_> = self
             .seeds()
             .into_iter()
             .filter(|seed| *seed != self.me)
             .collect();
-        let within = self.settings.join_deadline;
+        let within = self.settings.join_timeout;
         match self.discovered.borrow().error.clone() {
             Some(reason) => JoinError::Discovery { reason },
             None if self.size() > 1 && waiting.len() < needed => JoinError::NoMajority {
@@ -284,7 +257,7 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::cluster::proto::{Heartbeat, Observation, Phase};
+    use crate::cluster::proto::{Health, Heartbeat, Observation, Phase};
     use crate::remote::NodeId;
 
     const SECOND: Duration = Duration::from_secs(1);
@@ -304,7 +277,7 @@ mod tests {
 
     /// Returns when node 2 may first found a cluster, while node 1 waits without founding one.
     fn founds_at(settings: Settings, lower: Founding) -> Option<Duration> {
-        let mut join = settings.join(&[]);
+        let mut join = settings.join();
         let mut view = View::new(node(2), "2".into(), settings.detection());
         let (_, discovered) = watch::channel(Discovered::default());
         let mut contacts = Contacts::new(node(2).addr, settings, discovered);
@@ -320,7 +293,7 @@ mod tests {
                     count: tick.into(),
                 },
                 founding: lower,
-                health: None,
+                health: Health::default(),
             };
             view.handle_observations(now, &[observation]);
             contacts.update(&mut join, now, &view, &FakeCarrier);
@@ -329,21 +302,19 @@ mod tests {
     }
 
     #[test]
-    fn seedless_node_lets_an_older_node_found_first() {
-        let founds_at = |lower| founds_at(Settings::default(), lower);
-        assert_eq!(founds_at(Founding::Ineligible), Some(SECOND));
-        assert_eq!(founds_at(Founding::Unknown), Some(SECOND * 21 / 10));
-        assert_eq!(founds_at(Founding::Eligible), None);
-    }
-
-    #[test]
-    fn node_with_seeds_always_defers_to_an_older_node() {
-        let settings = Settings {
-            seeds: vec![node(1).addr, node(2).addr],
+    fn node_defers_to_a_lower_address_until_that_declines() {
+        let two = Settings {
             expected_size: Some(2),
             ..Settings::default()
         };
-        assert_eq!(founds_at(settings.clone(), Founding::Unknown), None);
-        assert!(founds_at(settings, Founding::Ineligible).is_some());
+        assert_eq!(
+            founds_at(Settings::default(), Founding::Ineligible),
+            Some(SECOND)
+        );
+        assert!(founds_at(two.clone(), Founding::Ineligible).is_some());
+        for settings in [Settings::default(), two] {
+            assert_eq!(founds_at(settings.clone(), Founding::Unknown), None);
+            assert_eq!(founds_at(settings, Founding::Eligible), None);
+        }
     }
 }

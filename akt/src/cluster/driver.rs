@@ -196,11 +196,11 @@ impl Driver {
         }
         let members = self.view.neighbors(now);
         let mut reported = self.crashes.refused();
-        reported.extend(members.iter().flat_map(|member| member.refused()));
-        // These are not even reported, so that a member of 0.1.4 finds no unanimity either.
+        reported.extend(members.iter().flat_map(|member| &member.health.refused));
+        // These are never reported, so no member finds unanimity about them.
         let exempt: Vec<_> = members
             .iter()
-            .filter(|member| member.health.is_some_and(|health| health.ignores_refusals))
+            .filter(|member| member.health.ignores_refusals)
             .map(|member| member.node)
             .collect();
         for node in self.view.peers() {
@@ -244,10 +244,7 @@ impl Driver {
         let me = self.membership.local_node().addr;
         let own = &self.monitor.health().unreachable;
         let broken = neighbors.iter().filter(|neighbor| {
-            own.contains(&neighbor.node.addr)
-                || neighbor
-                    .health
-                    .is_some_and(|health| health.unreachable.contains(&me))
+            own.contains(&neighbor.node.addr) || neighbor.health.unreachable.contains(&me)
         });
         let broken: Vec<_> = broken.map(|neighbor| neighbor.node.addr).collect();
         if std::mem::replace(&mut *self.membership.unreachable.lock(), broken.clone()) != broken {
@@ -266,7 +263,6 @@ impl Driver {
             refused: self.crashes.refused(),
             ignores_refusals: self.ignores_refusals,
             origins: self.view.origins().clone(),
-            is_at_least_0_1_3: true,
             ..self.monitor.health().clone()
         };
         let before = self.membership.snapshot().exclusion.clone();

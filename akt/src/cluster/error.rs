@@ -38,10 +38,11 @@ pub enum JoinError {
         /// How long the node waited.
         within: Duration,
     },
-    /// No seed let this node join, and the connection to this one was refused.
+    /// No seed let this node join, and the connection to this one was refused. A member that runs an
+    /// incompatible release of akt also keeps this node from founding a cluster.
     #[error("cannot join through seed {seed}: {text}")]
     Refused {
-        /// The seed.
+        /// The seed, or the incompatible member.
         seed: SocketAddr,
         /// The reason for the refusal.
         reason: crate::remote::RefusalReason,

@@ -56,8 +56,8 @@ impl MemberEvent {
 /// A subscription to [`MemberEvent`]s, created by
 /// [`Cluster::events`](crate::cluster::Cluster::events).
 ///
-/// It buffers the latest [`EVENT_BUFFER`](crate::base::limits::EVENT_BUFFER) events. A lagging
-/// subscriber loses the oldest ones, and [`missed`](Self::missed) counts them.
+/// It buffers the latest 1,024 events. A lagging subscriber loses the oldest ones, and
+/// [`missed`](Self::missed) counts them.
 #[derive(Debug)]
 pub struct MemberEvents {
     present: VecDeque<MemberEvent>,

@@ -28,7 +28,7 @@ use crate::remote::{NodeId, Remote, hash_of};
 use crate::system::{ActorSystem, Phase};
 use crate::wire::KindId;
 
-/// A handle to this node's cluster membership.
+/// A handle to this node's cluster membership, returned by [`Node::cluster`](crate::Node::cluster).
 ///
 /// Clones are cheap and share the membership. Even if all handles are dropped, the node remains a
 /// member until it [leaves](Self::leave) or its system shuts down.
@@ -40,19 +40,16 @@ use crate::wire::KindId;
 /// # async fn run() -> Result<(), Box<dyn std::error::Error>> {
 /// use std::time::Duration;
 ///
-/// use akt::cluster::Cluster;
-/// use akt::remote::{Identity, Remote};
-/// use akt::system::ActorSystem;
+/// use akt::Node;
+/// use akt::remote::Identity;
 ///
-/// let system = ActorSystem::new("flights")?;
-/// let remote = Remote::builder()
-///     .bind("127.0.0.1:4001")
-///     .cluster_id("flights")
+/// let node = Node::builder("flights")
+///     .listen("127.0.0.1:4001")
+///     .seeds(["127.0.0.1:4000"])
 ///     .identity(Identity::development("shared phrase")?)
-///     .start(&system)
+///     .start()
 ///     .await?;
-/// let cluster = Cluster::builder().seeds(["127.0.0.1:4000".parse()?]).start(&remote).await?;
-/// cluster.wait_for_members(3, Duration::from_secs(30)).await?;
+/// node.cluster().wait_for_members(3, Duration::from_secs(30)).await?;
 /// # Ok(())
 /// # }
 /// ```
@@ -81,14 +78,13 @@ struct Shared {
 
 impl Cluster {
     /// Returns a builder for joining a cluster.
-    pub fn builder() -> ClusterBuilder {
+    pub(crate) fn builder() -> ClusterBuilder {
         ClusterBuilder::new()
     }
 
-    /// Creates a single-node cluster without networking, for tests, tools and programs that may
-    /// scale out later.
-    #[must_use]
-    pub fn single_node(system: &ActorSystem) -> Self {
+    /// Creates a single-node cluster without networking.
+    #[cfg(any(test, feature = "testkit"))]
+    pub(crate) fn single_node(system: &ActorSystem) -> Self {
         let disk = Disk::none();
         let mut metadata = Metadata::default();
         disk.describe(&mut metadata);
@@ -112,8 +108,6 @@ impl Cluster {
             status: MemberStatus::Up,
             exclusion: Exclusion::default(),
             is_foreign: false,
-            is_outdated: false,
-            is_at_least_0_1_3: true,
             metadata,
         };
         membership.publish(vec![member.clone()], [MemberEvent::Up(member)]);
@@ -133,11 +127,6 @@ impl Cluster {
                 left: OnceCell::new(),
             }),
         }
-    }
-
-    #[doc(hidden)]
-    pub fn solo(system: &ActorSystem) -> Self {
-        Self::single_node(system)
     }
 
     pub(super) fn joined(
@@ -184,11 +173,6 @@ impl Cluster {
     #[must_use]
     pub fn local_node(&self) -> NodeId {
         self.shared.membership.local_node()
-    }
-
-    #[doc(hidden)]
-    pub fn me(&self) -> NodeId {
-        self.local_node()
     }
 
     /// Returns the name of this node.
@@ -267,10 +251,9 @@ impl Cluster {
 
     /// Hands off this node's grains and leaves the cluster. Remoting keeps running.
     ///
-    /// Grains get their drain timeout to empty their mailboxes and
-    /// the system's shutdown timeout to stop. The members then have
-    /// [`LEAVE_DEADLINE`](crate::base::limits::LEAVE_DEADLINE) to acknowledge. A node that has left
-    /// cannot rejoin until it restarts.
+    /// Grains get their drain timeout to empty their mailboxes and the system's shutdown timeout to
+    /// stop. The members then have 3 seconds to acknowledge. A node that has left cannot rejoin
+    /// until it restarts.
     ///
     /// # Cancellation
     /// The node still leaves if the future is dropped.
@@ -305,8 +288,7 @@ impl Cluster {
     /// Returns the state of the control log as its leader reports it, or `None` if no feature has
     /// started the log.
     ///
-    /// # Errors
-    /// Fails if no leader responds within [`CONTROL_TIMEOUT`](crate::base::limits::CONTROL_TIMEOUT).
+    /// # Errors Fails if no leader responds within 10 seconds.
     pub async fn quorum(&self) -> Result<Option<Quorum>, NoQuorum> {
         self.control().quorum().await
     }
@@ -406,7 +388,7 @@ impl Cluster {
         &self.shared.system
     }
 
-    /// Returns the remoting handle, or `None` for [`Cluster::single_node`].
+    /// Returns the remoting handle, or `None` if the node does not listen.
     #[must_use]
     pub fn remote(&self) -> Option<&Remote> {
         self.shared.remote.as_ref()

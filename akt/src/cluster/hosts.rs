@@ -1,12 +1,8 @@
 //! The placement of every grain kind, derived from the lists of its hosts.
 //!
-//! A host announces its weight, and how it groups a kind, as *markers*: additional kinds that no
-//! grain has. Versions up to 0.1.1 pass them on like any other kind, so they reach every member and
-//! client, and cannot change during an incarnation. Every later host announces a weight, even the
-//! default. That tells it from a host that ignores markers.
-//!
-//! Placement [by slice](super::slices) is announced in the same way. Version 0.1.2 ignores those
-//! markers, so every later host also announces [`READS_SLICE_MARKERS`].
+//! A host announces its weight, how it groups a kind, and placement [by slice](super::slices) as
+//! *markers*: additional kinds that no grain has. So they reach every member and client together with
+//! the kinds, and cannot change during an incarnation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,8 +24,6 @@ const GROUP_SEED: u64 = 0x61C8_8646_80B5_83EB;
 
 const SLICE_SEED: u64 = 0xD1B5_4A32_D192_ED03;
 
-pub(crate) const READS_SLICE_MARKERS: KindId = KindId(0x5C1E_93B7_0F64_A28D);
-
 /// The hosts of each kind and marker.
 pub(crate) type Hosts = BTreeMap<KindId, Vec<NodeId>>;
 
@@ -45,18 +39,8 @@ pub(crate) fn group_marker(kind: KindId, field: KeyField) -> KindId {
     KindId(weigh(kind.0, GROUP_SEED ^ code))
 }
 
-/// Returns `true` if a node with these kinds either hosts nothing or places grains by the markers.
-pub(crate) fn reads_markers(kinds: &[KindId]) -> bool {
-    kinds.is_empty() || kinds.iter().any(|kind| WEIGHT_MARKERS.contains(kind))
-}
-
 pub(crate) fn slice_marker(kind: KindId) -> KindId {
     KindId(weigh(kind.0, SLICE_SEED))
-}
-
-/// Like [`reads_markers`], for those of [`slice_marker`].
-pub(crate) fn reads_slice_markers(kinds: &[KindId]) -> bool {
-    kinds.is_empty() || kinds.contains(&READS_SLICE_MARKERS)
 }
 
 #[derive(Debug, Default)]
@@ -65,14 +49,12 @@ pub(crate) struct Placements {
     /// The kinds that are placed by the first field of their keys.
     groups: BTreeMap<KindId, KeyField>,
     by_slice: BTreeSet<KindId>,
-    uses_markers: bool,
 }
 
 impl Placements {
-    /// Unless `uses_markers` is set, this is the placement of version 0.1.1.
-    pub(crate) fn new(hosts: &Hosts, uses_markers: bool) -> Self {
+    pub(crate) fn new(hosts: &Hosts) -> Self {
         let mut weights = BTreeMap::new();
-        for (marker, nodes) in hosts.range(WEIGHT_MARKERS).filter(|_| uses_markers) {
+        for (marker, nodes) in hosts.range(WEIGHT_MARKERS) {
             let weight = u32::try_from(marker.0 - WEIGHT_BASE).unwrap_or(1);
             weights.extend(nodes.iter().map(|node| (*node, weight)));
         }
@@ -83,32 +65,21 @@ impl Placements {
             let new = || Arc::new(Placement::weighted(nodes.clone(), first, weight_of));
             Some((*kind, Arc::clone(shared.entry(nodes).or_insert_with(new))))
         });
-        let kinds = hosts.keys().filter(|_| uses_markers);
-        let groups = kinds.filter_map(|kind| Some((*kind, agreed_group(hosts, *kind)?)));
+        let groups: BTreeMap<_, _> = hosts
+            .keys()
+            .filter_map(|kind| Some((*kind, agreed_group(hosts, *kind)?)))
+            .collect();
+        let by_slice = hosts
+            .keys()
+            .filter(|kind| {
+                !groups.contains_key(kind) && all_announce(hosts, **kind, slice_marker(**kind))
+            })
+            .copied()
+            .collect();
         Self {
             by_kind: by_kind.collect(),
-            groups: groups.collect(),
-            by_slice: BTreeSet::new(),
-            uses_markers,
-        }
-    }
-
-    /// Places each kind by slice whose hosts all ask for it, unless any host ignores such markers.
-    pub(crate) fn apply_slice_markers(&mut self, hosts: &Hosts) {
-        let all_announce = |nodes: &[NodeId], marker: KindId| {
-            let marked = hosts.get(&marker);
-            marked.is_some_and(|marked| nodes.iter().all(|node| marked.contains(node)))
-        };
-        if !hosts
-            .values()
-            .all(|nodes| all_announce(nodes, READS_SLICE_MARKERS))
-        {
-            return;
-        }
-        for (kind, nodes) in hosts {
-            if !self.is_grouped(*kind) && all_announce(nodes, slice_marker(*kind)) {
-                self.by_slice.insert(*kind);
-            }
+            groups,
+            by_slice,
         }
     }
 
@@ -119,10 +90,6 @@ impl Placements {
     /// Returns `true` if any node hosts the kind as strict.
     pub(crate) fn is_strict(&self, kind: KindId) -> bool {
         self.by_kind.contains_key(&strict_kind(kind))
-    }
-
-    pub(crate) fn uses_markers(&self) -> bool {
-        self.uses_markers
     }
 
     pub(crate) fn is_grouped(&self, kind: KindId) -> bool {
@@ -186,10 +153,13 @@ fn agreed_group(hosts: &Hosts, kind: KindId) -> Option<KeyField> {
     if hosts.contains_key(&strict_kind(kind)) {
         return None;
     }
-    let nodes = hosts.get(&kind)?;
     let fixed = (1..=GRAIN_GROUP_FIELD_BYTES).map(KeyField::Fixed);
-    fixed.chain([KeyField::Sized]).find(|field| {
-        let grouping = hosts.get(&group_marker(kind, *field));
-        grouping.is_some_and(|grouping| nodes.iter().all(|node| grouping.contains(node)))
-    })
+    let mut fields = fixed.chain([KeyField::Sized]);
+    fields.find(|field| all_announce(hosts, kind, group_marker(kind, *field)))
+}
+
+/// Returns `true` if every host of `kind` announces `marker`.
+fn all_announce(hosts: &Hosts, kind: KindId, marker: KindId) -> bool {
+    let both = hosts.get(&kind).zip(hosts.get(&marker));
+    both.is_some_and(|(nodes, marked)| nodes.iter().all(|node| marked.contains(node)))
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::base::{is_simulated, limits, time};
+use crate::base::{limits, time};
 use crate::cluster::call_policy::PolicyCheck;
 use crate::cluster::contacts::{Contacts, Remembered};
 use crate::cluster::discovery::{Discovered, Provider, Registration};
@@ -39,17 +39,16 @@ const COMMANDS: usize = 16;
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
     pub(super) name: Option<String>,
-    pub(super) seeds: Vec<SocketAddr>,
     pub(super) gossip_interval: Duration,
     pub(super) suspect_after: Duration,
     pub(super) down_after: Duration,
     pub(super) fast_crash_detection: bool,
-    pub(super) join_deadline: Duration,
+    pub(super) join_timeout: Duration,
     /// The port is fixed, so a running cluster may have this address as its seed.
     pub(super) may_be_seed: bool,
     pub(super) discovery: Option<Provider>,
-    /// The number of seeds that were given by name, for `discovery` to resolve.
-    pub(super) seed_hosts: usize,
+    /// The number of seeds, for `discovery` to resolve.
+    pub(super) seed_count: usize,
     pub(super) expected_size: Option<usize>,
     pub(super) metadata: Metadata,
     pub(super) remembered: Remembered,
@@ -59,15 +58,14 @@ impl Default for Settings {
     fn default() -> Self {
         Self {
             name: None,
-            seeds: Vec::new(),
             gossip_interval: limits::GOSSIP_INTERVAL,
             suspect_after: limits::SUSPECT_AFTER,
             down_after: limits::DOWN_AFTER,
             fast_crash_detection: true,
-            join_deadline: limits::JOIN_DEADLINE,
+            join_timeout: limits::JOIN_DEADLINE,
             may_be_seed: false,
             discovery: None,
-            seed_hosts: 0,
+            seed_count: 0,
             expected_size: None,
             metadata: Arc::default(),
             remembered: Remembered::default(),
@@ -94,7 +92,7 @@ pub(super) struct Running {
 }
 
 impl Settings {
-    pub(super) fn join(&self, tried: &[SocketAddr]) -> Join {
+    pub(super) fn join(&self) -> Join {
         let redial = if self.may_be_seed {
             4 * limits::REMOTE_REDIAL
         } else {
@@ -102,17 +100,14 @@ impl Settings {
         };
         Join {
             founder: false,
-            alone: tried.is_empty()
-                && self.discovery.is_none()
-                && self.remembered.size <= 1
-                && !self.may_be_seed,
+            alone: self.discovery.is_none() && self.remembered.size <= 1 && !self.may_be_seed,
             founding_wait: self
                 .gossip_interval
                 .saturating_mul(SETTLE_INTERVALS)
                 .max(redial)
-                .min(self.join_deadline),
+                .min(self.join_timeout),
             settle: self.gossip_interval.saturating_mul(SETTLE_INTERVALS),
-            deadline: self.join_deadline,
+            deadline: self.join_timeout,
         }
     }
 
@@ -148,13 +143,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         inbound,
     } = link;
     let name = settings.name(me.addr)?;
-    let tried: Vec<SocketAddr> = settings
-        .seeds
-        .iter()
-        .copied()
-        .filter(|&seed| seed != me.addr)
-        .collect();
-    let join = settings.join(&tried);
+    let join = settings.join();
     let detection = settings.detection();
     let (notices, noticed) = mpsc::channel(NOTICES);
     let (commands, commanded) = mpsc::channel(COMMANDS);
@@ -172,13 +161,10 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         me,
         name: Arc::clone(&name),
         cluster_id,
-        seeds: if is_simulated() { Vec::new() } else { tried },
         gossip_interval: settings.gossip_interval,
     };
     let membership = Arc::new(Membership::new(me, Arc::clone(&name)));
-    membership
-        .size
-        .store(contacts.initial_size(), Ordering::Relaxed);
+    membership.size.store(contacts.size(), Ordering::Relaxed);
     let mut view = View::new(me, name, detection);
     let policy_check = PolicyCheck::new(&settings.metadata);
     view.metadata = settings.metadata;

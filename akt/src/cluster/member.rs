@@ -20,12 +20,6 @@ pub struct Member {
     pub(crate) exclusion: Exclusion,
     /// It joined a cluster that was founded separately from the one that this node joined.
     pub(crate) is_foreign: bool,
-    /// It runs version 0.1.1 or earlier, and so gossips no health.
-    #[cfg_attr(not(feature = "saga"), allow(dead_code))]
-    pub(crate) is_outdated: bool,
-    /// It reports its clock, stops child sagas, and decrypts the stored replies of transactions.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
-    pub(crate) is_at_least_0_1_3: bool,
 }
 
 /// What a live member has stopped hosting because of a partial fault.

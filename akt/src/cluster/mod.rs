@@ -5,7 +5,7 @@
 //!    (chitchat)        every tick       decides           published at once            lock-free
 //! ```
 //!
-//! Start with [`Cluster`].
+//! A [`Node`](crate::Node) joins a cluster when it starts, and its [`Cluster`] shows the members.
 //!
 //! # Guarantees
 //!
@@ -57,10 +57,7 @@ pub use control::{LeaderChanged, NoQuorum, Quorum, RecoveryError};
 pub use error::{JoinError, TooFewMembers};
 pub use event::{MemberEvent, MemberEvents};
 pub use handle::Cluster;
-pub(crate) use hosts::{
-    Hosts, Placements, READS_SLICE_MARKERS, group_marker, reads_markers, reads_slice_markers,
-    slice_marker, weight_marker,
-};
+pub(crate) use hosts::{Hosts, Placements, group_marker, slice_marker, weight_marker};
 pub(crate) use member::Exclusion;
 pub use member::{Member, MemberStatus};
 pub(crate) use misconfigurations::Misconfigurations;

@@ -5,8 +5,8 @@
 //!
 //! - The holder states its length when it opens a session, and it never changes. Every leader reads
 //!   it from the log.
-//! - Version 0.1.1 ignores the stated length, and drops it from the entries and snapshots that it
-//!   passes on. Such a session gets the default, which is also the longest that a node may choose.
+//! - A session that version 0.1.1 wrote to the log states no length. It gets the default, which is
+//!   also the longest that a node may choose.
 
 use std::time::Duration;
 

@@ -190,21 +190,14 @@ pub(super) struct ToReplica {
     log: LogId,
     target: VoterId,
     rpc: Rpc,
-    /// Releases up to 0.1.2 neither send nor read it.
-    #[serde(default)]
-    sender: Option<Progress>,
+    sender: Progress,
 }
 
-/// The encoded response to an [`Rpc`], or `None` if the node runs no such replica.
 #[derive(Serialize, Deserialize)]
-#[serde(untagged)]
-pub(super) enum FromReplica {
-    /// Only for a request that has its sender's progress, since other senders cannot read it.
-    WithProgress {
-        body: Option<Bytes>,
-        progress: Progress,
-    },
-    Plain(Option<Bytes>),
+pub(super) struct FromReplica {
+    /// The encoded response to the [`Rpc`], or `None` if the node runs no such replica.
+    body: Option<Bytes>,
+    progress: Progress,
 }
 
 impl Request for ToReplica {
@@ -233,14 +226,11 @@ impl ToReplica {
 impl Served for ToReplica {
     fn serve(self, control: Arc<Control>, _: NodeId) -> BoxFuture<'static, FromReplica> {
         Box::pin(async move {
-            let Some(sender) = self.sender else {
-                return FromReplica::Plain(self.handle(&control).await);
-            };
-            control.seen_progress.note(sender);
+            control.seen_progress.note(self.sender);
             let body = self.handle(&control).await;
             // Read last, so that it includes the write that `body` acknowledges.
             let progress = control.progress();
-            FromReplica::WithProgress { body, progress }
+            FromReplica { body, progress }
         })
     }
 }
@@ -268,22 +258,17 @@ impl Network {
             log: self.log,
             target: self.target,
             rpc,
-            sender: Some(control.progress()),
+            sender: control.progress(),
         };
         let remote = control.remote.as_ref()?;
-        let response = match remote.request(self.addr?, &request).await.ok()? {
-            FromReplica::WithProgress { body, progress } => {
-                control.seen_progress.note(progress);
-                body
-            }
-            FromReplica::Plain(body) => body,
-        };
+        let FromReplica { body, progress } = remote.request(self.addr?, &request).await.ok()?;
+        control.seen_progress.note(progress);
         match member {
-            Some(node) if response.is_some() => self.responses.note_answer(node),
+            Some(node) if body.is_some() => self.responses.note_answer(node),
             Some(node) => self.responses.note_refusal(node),
             None => {}
         }
-        response
+        body
     }
 
     async fn send<T: DeserializeOwned>(&mut self, rpc: Rpc) -> Result<T, Unreachable<Types>> {

@@ -54,7 +54,7 @@ impl SeenProgress {
     }
 }
 
-/// Asks for the highest count that a member has seen of a voter. Releases up to 0.1.2 refuse it.
+/// Asks for the highest count that a member has seen of a voter.
 #[derive(Serialize, Deserialize)]
 pub(super) struct SeenWrites {
     voter: VoterId,

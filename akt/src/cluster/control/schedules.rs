@@ -56,33 +56,25 @@ impl Control {
         method: u32,
         known: Option<u64>,
     ) -> Option<Targets> {
-        let log = self.announced.borrow().as_ref()?.term.log;
-        match self.try_ask(log, Query::Targets { method, known }).await {
-            Some(Answer::Targets(targets)) => Some(targets),
-            // A leader of version 0.1.1 refuses that query.
-            _ => Some(Targets::of(&self.schedules().await.ok()?, method, known)),
+        if self.announced.borrow().is_none() {
+            return None;
+        }
+        match self.ask(Query::Targets { method, known }).await.ok()? {
+            Answer::Targets(targets) => Some(targets),
+            _ => None,
         }
     }
 
     /// Returns the call of the schedule with this name, if there is one.
     pub(crate) async fn job(self: &Arc<Self>, name: &str) -> Result<Option<Job>, NoQuorum> {
-        let announced = self
-            .announced
-            .borrow()
-            .as_ref()
-            .map(|leader| leader.term.log);
-        if let Some(log) = announced
-            && let Some(Answer::Job(job)) = self.try_ask(log, Query::Job(name.to_owned())).await
-        {
-            return Ok(job);
-        }
-        // A leader of a release before 0.1.4 refuses that query.
-        let mut schedules = self.schedules().await?;
-        Ok(schedules.remove(name).map(|(job, _)| job))
+        Ok(match self.ask(Query::Job(name.to_owned())).await? {
+            Answer::Job(job) => job,
+            _ => None,
+        })
     }
 
     /// Returns the schedules, with every change that was committed before this call. It copies the
-    /// leader's whole catalog, which a leader of version 0.1.1 can provide too.
+    /// leader's whole catalog.
     pub(crate) fn schedules(self: &Arc<Self>) -> BoxFuture<'_, Result<Schedules, NoQuorum>> {
         let read = async move {
             loop {

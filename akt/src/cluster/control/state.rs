@@ -119,7 +119,7 @@ pub(crate) struct NameSpec {
     pub(crate) args: Bytes,
     pub(crate) role: Option<String>,
     pub(crate) is_relocatable: bool,
-    /// A node of 0.1.3 or earlier drops this field, so no outcome may depend on it.
+    /// The log entries of 0.1.3 and earlier lack this field, so no outcome may depend on it.
     #[serde(default)]
     pub(crate) placement: Placement,
 }

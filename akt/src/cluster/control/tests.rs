@@ -155,7 +155,7 @@ fn split_shard_is_acquired_grain_by_grain() {
 }
 
 #[test]
-fn lease_that_passes_through_0_1_1_becomes_the_longest() {
+fn lease_that_0_1_1_stored_is_the_longest() {
     /// The command as version 0.1.1 defines it.
     #[derive(Serialize, Deserialize)]
     enum Released {
@@ -174,9 +174,8 @@ fn lease_that_passes_through_0_1_1_becomes_the_longest() {
     let longest = open(LeaseLength::new(Duration::from_secs(5)).unwrap());
     let sent = cbor::encode(&short);
     assert_eq!(cbor::decode::<Command>(&sent).unwrap(), short);
-    let forwarded = cbor::encode(&cbor::decode::<Released>(&sent).unwrap());
-    assert_eq!(cbor::decode::<Command>(&forwarded).unwrap(), longest);
-    assert_eq!(forwarded, cbor::encode(&longest));
+    let stored = cbor::encode(&cbor::decode::<Released>(&sent).unwrap());
+    assert_eq!(cbor::decode::<Command>(&stored).unwrap(), longest);
 }
 
 #[test]
@@ -224,7 +223,7 @@ fn voters_are_one_three_or_five() {
 }
 
 #[test]
-fn node_that_drops_the_placement_can_adopt_a_name() {
+fn adoption_that_0_1_3_stored_without_a_placement_applies() {
     /// The record of 0.1.3.
     #[derive(Serialize, Deserialize)]
     struct Released {

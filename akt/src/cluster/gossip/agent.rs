@@ -47,7 +47,6 @@ pub(in crate::cluster) struct AgentConfig {
     pub(in crate::cluster) name: Arc<str>,
     pub(in crate::cluster) metadata: Metadata,
     pub(in crate::cluster) cluster_id: String,
-    pub(in crate::cluster) seeds: Vec<SocketAddr>,
     pub(in crate::cluster) gossip_interval: Duration,
 }
 
@@ -72,10 +71,7 @@ impl Agent {
             config,
             wire,
             phase: Phase::Joining,
-            health: Health {
-                is_at_least_0_1_3: true,
-                ..Health::default()
-            },
+            health: Health::default(),
             generation: 0,
             metadata: Known::new(),
             handle: None,
@@ -172,7 +168,8 @@ impl Agent {
                 config.gossip_interval
             },
             listen_addr: config.me.addr,
-            seed_nodes: config.seeds.iter().map(ToString::to_string).collect(),
+            // The driver contacts the seeds, since they can change.
+            seed_nodes: Vec::new(),
             failure_detector_config: FailureDetectorConfig {
                 phi_threshold: PHI,
                 sampling_window_size: SAMPLES,
@@ -265,9 +262,11 @@ fn observations(chitchat: &Chitchat, me: SocketAddr, known: &mut Known) -> Vec<O
     newest.into_values().collect()
 }
 
+/// Returns `None` while the state is incomplete. Gossip can deliver its keys in separate messages.
 fn observation(id: &ChitchatId, state: &NodeState, known: &mut Known) -> Option<Observation> {
     let incarnation = state.get(KEY_INCARNATION)?.parse().ok()?;
     let phase = Phase::parse(state.get(KEY_PHASE)?)?;
+    let health = Health::parse(state.get(KEY_HEALTH)?);
     Some(Observation {
         node: NodeId {
             addr: id.gossip_advertise_addr,
@@ -286,7 +285,7 @@ fn observation(id: &ChitchatId, state: &NodeState, known: &mut Known) -> Option<
             Some("false") => Founding::Ineligible,
             _ => Founding::Unknown,
         },
-        health: state.get(KEY_HEALTH).map(Health::parse),
+        health,
         heartbeat: Heartbeat {
             generation: id.generation_id,
             count: state.heartbeat().into(),

@@ -21,7 +21,7 @@ use tracing::debug;
 use super::guard::Guard;
 use super::rounds::Rounds;
 use crate::base::is_simulated;
-use crate::remote::{Evidence, NodeId};
+use crate::remote::{Evidence, IncompatibleMember, NodeId};
 
 type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
@@ -52,6 +52,11 @@ pub(in crate::cluster) trait Carrier: Send + Sync + 'static {
 
     /// Keeps connecting to `addr` without a growing backoff.
     fn expect_restart(&self, _addr: SocketAddr) {}
+
+    /// Returns a running member of another protocol version, among `contacts` or those that dial in.
+    fn incompatible_member(&self, _contacts: &[SocketAddr]) -> Option<IncompatibleMember> {
+        None
+    }
 
     /// Returns the advertised address of the node that answers at `addr`, if it is known.
     fn canonical(&self, addr: SocketAddr) -> SocketAddr {
@@ -118,7 +123,7 @@ impl Wire {
         self.carrier.send(to, notice(TAG_LEAVING_SEEN, incarnation));
     }
 
-    /// Asks `to` for a message. Earlier releases ignore this.
+    /// Asks `to` for a message.
     pub(in crate::cluster) fn ping(&self, to: SocketAddr) {
         self.carrier.send(to, notice(TAG_PING, 0));
     }

@@ -10,8 +10,8 @@
 //! - The reports must stand for a while, in which the witnesses' heartbeats advance and the
 //!   suspect's does not.
 //!
-//! A member that reports nothing, such as an earlier release, leaves all to the timeout. Grains
-//! could not move before it agrees anyway.
+//! A member that reports nothing leaves all to the timeout. Grains could not move before it agrees
+//! anyway.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -85,7 +85,7 @@ impl Crashes {
             let is_unanimous = !refusal.is_refuted
                 && members.iter().any(is_suspect)
                 && witnesses.clone().next().is_some()
-                && witnesses.clone().all(|it| it.refused().contains(node));
+                && witnesses.clone().all(|it| it.health.refused.contains(node));
             let time = refusal.unanimous_for.map(|time| time + elapsed);
             refusal.unanimous_for = is_unanimous.then(|| time.unwrap_or_default());
             let is_silent = |member: &Neighbor<'_>| member.heartbeat_age >= confirm;
@@ -140,13 +140,13 @@ mod tests {
             gossip_interval: 2 * TICK,
             pause_limit: 10 * TICK,
         });
-        let reports = ["0.1.3"].iter().chain(reports);
+        let reports = ["kinds=1"].iter().chain(reports);
         let reports: Vec<_> = reports.map(|text| Health::parse(text)).collect();
         (0..200).any(|tick| {
             let now = TICK * tick;
             let members = reports.iter().zip(1..).map(|(health, port)| Neighbor {
                 node: node(port),
-                health: Some(health),
+                health,
                 heartbeat_age: match (port, doubt) {
                     (1, Doubt::LaterHeartbeat) => TICK,
                     (1, _) | (_, Doubt::SilentWitness) => now,
@@ -166,7 +166,7 @@ mod tests {
     fn every_other_member_must_report_the_incarnation() {
         assert!(is_down(&[CONFIRMS], Doubt::None));
         assert!(!is_down(&[], Doubt::None));
-        assert!(!is_down(&[CONFIRMS, "kinds=1 0.1.3"], Doubt::None));
+        assert!(!is_down(&[CONFIRMS, "kinds=1"], Doubt::None));
         assert!(!is_down(&["refused=127.0.0.1:1#9"], Doubt::None));
     }
 

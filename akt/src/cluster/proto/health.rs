@@ -9,8 +9,6 @@
 //! | Two live members cannot reach each other | The fewest nodes *withdraw*: they host nothing |
 //! | A node cannot reach the store, but another can | It hosts no durable grains or projections |
 //! | A node is starved of CPU, but the others are not | It withdraws |
-//!
-//! An earlier release would not follow these, so nothing is concluded while one is a member.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -58,7 +56,6 @@ pub(crate) struct Health {
     pub(crate) is_lagging: bool,
     pub(crate) exclusion: Exclusion,
     pub(crate) origins: Origins,
-    pub(crate) is_at_least_0_1_3: bool,
 }
 
 impl fmt::Display for Health {
@@ -72,9 +69,6 @@ impl fmt::Display for Health {
         }
         if self.ignores_refusals {
             f.write_str(" ignores_refusals")?;
-        }
-        if self.is_at_least_0_1_3 {
-            f.write_str(" 0.1.3")?;
         }
         if self.is_sole_host {
             f.write_str(" sole_host")?;
@@ -101,7 +95,7 @@ impl fmt::Display for Health {
 }
 
 impl Health {
-    /// Skips the words that it does not know, so that later releases can add some.
+    /// Skips the words that it does not know.
     pub(crate) fn parse(text: &str) -> Self {
         let mut health = Self::default();
         for word in text.split(' ') {
@@ -110,7 +104,6 @@ impl Health {
                 ("unreachable", addr) => health.unreachable.extend(addr.parse::<SocketAddr>()),
                 ("refused", node) => health.refused.extend(parse_node(node)),
                 ("ignores_refusals", _) => health.ignores_refusals = true,
-                ("0.1.3", _) => health.is_at_least_0_1_3 = true,
                 ("sole_host", _) => health.is_sole_host = true,
                 ("store", _) => health.reaches_store = true,
                 ("lagging", _) => health.is_lagging = true,
@@ -160,16 +153,9 @@ pub(crate) struct Workload {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Neighbor<'a> {
     pub(crate) node: NodeId,
-    /// `None` for an earlier release.
-    pub(crate) health: Option<&'a Health>,
+    pub(crate) health: &'a Health,
     /// The time since its heartbeat advanced, by whichever path that was learned.
     pub(crate) heartbeat_age: Duration,
-}
-
-impl Neighbor<'_> {
-    pub(crate) fn refused(&self) -> &[NodeId] {
-        self.health.map_or(&[], |health| &health.refused)
-    }
 }
 
 #[derive(Debug, Default)]
@@ -241,17 +227,14 @@ impl Monitor {
         self.last_tick = now;
         self.heard.extend(heard.iter().map(|addr| (*addr, now)));
         self.heard.retain(|_, time| now - *time < self.link_timeout);
-        let reporting = neighbors
-            .iter()
-            .filter(|neighbor| neighbor.health.is_some());
         let mut links = std::mem::take(&mut self.links);
-        for neighbor in reporting.clone() {
+        for neighbor in neighbors {
             let link = links.entry(neighbor.node).or_default();
             link.heard = self.heard.get(&neighbor.node.addr).copied().or(link.heard);
             self.judge(link, neighbor, now, elapsed);
         }
-        if links.len() > reporting.clone().count() {
-            links.retain(|node, _| reporting.clone().any(|neighbor| neighbor.node == *node));
+        if links.len() > neighbors.len() {
+            links.retain(|node, _| neighbors.iter().any(|neighbor| neighbor.node == *node));
         }
         self.links = links;
         let broken = self.links.iter().filter(|(_, link)| link.is_broken.get());
@@ -267,12 +250,7 @@ impl Monitor {
         self.starvation.handle_tick(gap, workload, neighbors);
         self.health.is_lagging = self.starvation.is_lagging();
 
-        if neighbors.iter().all(|neighbor| neighbor.health.is_some()) {
-            self.conclude(neighbors, workload, elapsed);
-        } else {
-            self.is_withdrawn = Debounced::default();
-            self.is_without_store = Debounced::default();
-        }
+        self.conclude(neighbors, workload, elapsed);
         let kinds = workload.durable_kinds.iter().copied().take(KINDS_MAX);
         self.health.exclusion = Exclusion {
             is_withdrawn: self.is_withdrawn.get() || self.is_starved(),
@@ -294,9 +272,7 @@ impl Monitor {
     }
 
     fn conclude(&mut self, neighbors: &[Neighbor<'_>], workload: &Workload, elapsed: Duration) {
-        let others = neighbors
-            .iter()
-            .filter_map(|other| Some((other.node, other.health?)));
+        let others = neighbors.iter().map(|other| (other.node, other.health));
         let reports = others.clone().chain([(self.me, &self.health)]);
         let has_broken_link = reports
             .clone()
@@ -334,14 +310,7 @@ impl Monitor {
         joiners: &[NodeId],
         is_out_of_time: bool,
     ) -> bool {
-        if neighbors.iter().any(|neighbor| neighbor.health.is_none()) {
-            return true;
-        }
-        let is_host = |neighbor: &&Neighbor<'_>| {
-            neighbor
-                .health
-                .is_some_and(|health| !health.exclusion.is_withdrawn)
-        };
+        let is_host = |neighbor: &&Neighbor<'_>| !neighbor.health.exclusion.is_withdrawn;
         let hosts = neighbors.iter().filter(is_host);
         let to_prove = self.to_prove.get_or_insert_with(|| {
             self.proof_began = now;

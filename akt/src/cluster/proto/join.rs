@@ -69,7 +69,7 @@ mod tests {
     use super::*;
     use crate::cluster::launch::Settings;
     use crate::cluster::member::VOTER_ID;
-    use crate::cluster::proto::{Founding, Heartbeat, Observation, Phase};
+    use crate::cluster::proto::{Founding, Health, Heartbeat, Observation, Phase};
     use crate::remote::NodeId;
 
     fn node(number: u16) -> NodeId {
@@ -82,7 +82,8 @@ mod tests {
     /// Returns the verdict of node 2, whose voter ID `other` has too.
     fn verdict_beside(other: u16, phase: Phase, heartbeats: u32) -> Verdict {
         let settings = Settings::default();
-        let mut join = settings.join(&[node(other).addr]);
+        let mut join = settings.join();
+        join.alone = false;
         join.founder = true;
         let mut view = View::new(node(2), "2".into(), settings.detection());
         Arc::make_mut(&mut view.metadata).insert(VOTER_ID.to_owned(), "7".to_owned());
@@ -98,7 +99,7 @@ mod tests {
                     count: round.min(heartbeats).into(),
                 },
                 founding: Founding::Eligible,
-                health: None,
+                health: Health::default(),
             };
             view.handle_observations(now, &[observation]);
             join.verdict(now, &view)

@@ -13,9 +13,6 @@ use crate::remote::NodeId;
 /// Keeps a report small. Only a merge adds an origin.
 const ORIGINS_MAX: usize = 16;
 
-/// Stands for the unknown founder of a member of an earlier release.
-const UNKNOWN_FOUNDER: u64 = 0;
-
 /// Identifies the founders of the cluster that a node joined. Empty until the node knows them.
 ///
 /// They never change afterwards, so both nodes of a pair always come to the same conclusion.
@@ -24,20 +21,14 @@ pub(crate) struct Origins(pub(in crate::cluster) Arc<[u64]>);
 
 impl Origins {
     /// Returns the origins of all `members`, or a new one if `me` is alone.
-    pub(super) fn inherit<'a>(
-        me: NodeId,
-        members: impl Iterator<Item = Option<&'a Health>>,
-    ) -> Self {
+    pub(super) fn inherit<'a>(me: NodeId, members: impl Iterator<Item = &'a Health>) -> Self {
         let mut members = members.peekable();
         if members.peek().is_none() {
             return Self([xxh3_64(me.to_string().as_bytes())].into());
         }
         let mut all = Vec::new();
         for health in members {
-            match health {
-                Some(health) => all.extend_from_slice(&health.origins.0),
-                None => all.push(UNKNOWN_FOUNDER),
-            }
+            all.extend_from_slice(&health.origins.0);
         }
         all.sort();
         all.dedup();
@@ -65,7 +56,7 @@ mod tests {
             incarnation: 1,
         };
         Health {
-            origins: Origins::inherit(me, members.iter().copied().map(Some)),
+            origins: Origins::inherit(me, members.iter().copied()),
             ..Health::default()
         }
     }

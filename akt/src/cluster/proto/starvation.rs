@@ -78,13 +78,13 @@ impl Starvation {
         self.late.update(workload.lag != Lag::None, elapsed);
         self.starved.update(workload.lag == Lag::Starved, elapsed);
 
-        let reports = neighbors.iter().filter_map(|neighbor| neighbor.health);
+        let reports = neighbors.iter().map(|neighbor| neighbor.health);
         let hosts = reports.filter(|health| health.kinds > 0);
         // Slow service is better than none.
         let is_needed =
             !each_kind_has_host(workload, neighbors, |health| !health.exclusion.is_withdrawn)
                 || hosts.clone().all(|health| health.exclusion.is_withdrawn);
-        if is_needed || neighbors.iter().any(|neighbor| neighbor.health.is_none()) {
+        if is_needed {
             self.must_withdraw = Debounced::default();
             return;
         }
@@ -99,8 +99,7 @@ impl Starvation {
 }
 
 fn is_substitute(health: &Health) -> bool {
-    // An earlier release does not report its lag.
-    health.is_at_least_0_1_3 && !health.is_lagging && health.exclusion.is_none()
+    !health.is_lagging && health.exclusion.is_none()
 }
 
 /// Returns `true` if each of this node's kinds has another host that meets `condition`.
@@ -112,7 +111,7 @@ fn each_kind_has_host(
     workload.other_hosts.iter().all(|hosts| {
         neighbors
             .iter()
-            .any(|other| other.health.is_some_and(condition) && hosts.contains(&other.node))
+            .any(|other| condition(other.health) && hosts.contains(&other.node))
     })
 }
 
@@ -124,7 +123,6 @@ mod tests {
     fn host() -> Health {
         Health {
             kinds: 1,
-            is_at_least_0_1_3: true,
             ..Health::default()
         }
     }
@@ -149,7 +147,7 @@ mod tests {
         };
         let neighbors = others.iter().zip(0..).map(|(health, port)| Neighbor {
             node: node(port),
-            health: Some(health),
+            health,
             heartbeat_age: Duration::ZERO,
         });
         let neighbors: Vec<_> = neighbors.collect();
@@ -188,7 +186,7 @@ mod tests {
             let case = format!("{stopped} ms stopped, {running} ms running: {times:?}");
             assert_eq!(times.len(), if must_withdraw { 2 } else { 0 }, "{case}");
             assert!(times.first() <= Some(&20_000), "{case}");
-            let lagging = Health::parse("kinds=1 0.1.3 lagging");
+            let lagging = Health::parse("kinds=1 lagging");
             assert!(changes(&ticks, 1, &[lagging]).is_empty(), "{case}");
             assert!(changes(&ticks, 0, &[]).is_empty(), "{case}");
         }
@@ -203,17 +201,15 @@ mod tests {
 
     #[test]
     fn node_without_substitutes_stays() {
-        let lagging = Health::parse("kinds=1 0.1.3 lagging");
-        let earlier = Health::parse("kinds=1");
+        let lagging = Health::parse("kinds=1 lagging");
         assert!(!withdraws(&[Lag::Starved], 0, &[]));
         assert!(!withdraws(&[Lag::Starved], 1, &[host(), lagging]));
-        assert!(!withdraws(&[Lag::Starved], 1, &[earlier]));
         assert!(!withdraws(&[Lag::Starved], 0, &[host()]));
     }
 
     #[test]
     fn last_hosts_of_a_kind_do_not_withdraw_together() {
-        for report in ["kinds=1 0.1.3 lagging", "kinds=1 0.1.3 withdrawn"] {
+        for report in ["kinds=1 lagging", "kinds=1 withdrawn"] {
             let others = [Health::parse(report), host(), host(), host()];
             assert!(!withdraws(&[Lag::Starved], 1, &others));
             assert!(withdraws(&[Lag::Starved], 2, &others));

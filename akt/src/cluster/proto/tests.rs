@@ -86,7 +86,7 @@ impl World {
             .peers
             .iter()
             .map(|&(node, phase, beating)| Observation {
-                health: None,
+                health: super::Health::default(),
                 metadata: Arc::default(),
                 founding: super::Founding::Unknown,
                 node,

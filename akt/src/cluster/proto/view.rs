@@ -89,8 +89,7 @@ pub(crate) struct Observation {
     /// Increases while the node is running.
     pub(crate) heartbeat: Heartbeat,
     pub(crate) founding: Founding,
-    /// Versions before 0.1.2 have none.
-    pub(crate) health: Option<Health>,
+    pub(crate) health: Health,
 }
 
 /// Whether a node's configuration lets it found a cluster, once enough nodes are waiting.
@@ -99,7 +98,7 @@ pub(crate) enum Founding {
     Eligible,
     /// The node only ever joins through its seeds.
     Ineligible,
-    /// The node has not said. Versions before 0.1.2 never do.
+    /// The node has not said yet.
     Unknown,
 }
 
@@ -125,7 +124,7 @@ struct Peer {
     metadata: Metadata,
     phase: Phase,
     founding: Founding,
-    health: Option<Health>,
+    health: Health,
     is_foreign: bool,
     standing: Standing,
     heartbeat: Heartbeat,
@@ -219,12 +218,11 @@ impl View {
             })
     }
 
-    /// Returns the joining nodes that were discovered or sent a heartbeat within `recent`, and that
-    /// answer pings. A founder gets none, because they all wait for it.
+    /// Returns the joining nodes that were discovered or sent a heartbeat within `recent`. A founder
+    /// gets none, because they all wait for it.
     pub(crate) fn fellow_joiners(&self, now: Duration, recent: Duration) -> Vec<NodeId> {
-        let is_joining = |peer: &Peer| {
-            peer.phase == Phase::Joining && peer.health.is_some() && peer.silence.age(now) < recent
-        };
+        let is_joining =
+            |peer: &Peer| peer.phase == Phase::Joining && peer.silence.age(now) < recent;
         let peers = self.peers.iter();
         let joiners = peers.filter(|(_, peer)| is_joining(peer) && self.has_peer());
         joiners.map(|(node, _)| *node).collect()
@@ -280,16 +278,6 @@ impl View {
             let at = members.partition_point(|member| member.node < self.me);
             members.insert(at, self.myself());
         }
-        // An earlier release places grains on all members, so every node must.
-        if self
-            .peers
-            .values()
-            .any(|peer| peer.is_live() && peer.health.is_none())
-        {
-            for member in &mut members {
-                member.exclusion = Exclusion::default();
-            }
-        }
         members
     }
 
@@ -298,7 +286,7 @@ impl View {
         let live = self.peers.iter().filter(|(_, peer)| peer.is_live());
         live.map(|(node, peer)| Neighbor {
             node: *node,
-            health: peer.health.as_ref(),
+            health: &peer.health,
             heartbeat_age: peer.silence.age(now),
         })
         .collect()
@@ -324,10 +312,10 @@ impl View {
 
     /// Handles an up notice from a node already discovered through gossip.
     pub(crate) fn handle_up(&mut self, now: Duration, node: NodeId) {
-        let outdated = self.is_outdated(node);
+        let is_replaced = self.is_replaced(node);
         if let Some(peer) = self.peers.get_mut(&node)
             && peer.standing == Standing::Seen
-            && !outdated
+            && !is_replaced
         {
             peer.phase = Phase::Up;
             peer.moved = true;
@@ -433,20 +421,20 @@ impl View {
     fn inherit_origins(&mut self) {
         if self.phase == Phase::Up && !self.origins.is_known() {
             let live = self.peers.values().filter(|peer| peer.is_live());
-            self.origins = Origins::inherit(self.me, live.map(|peer| peer.health.as_ref()));
+            self.origins = Origins::inherit(self.me, live.map(|peer| &peer.health));
         }
     }
 
     fn observe(&mut self, now: Duration, observation: &Observation) {
         let node = observation.node;
-        let outdated = self.is_outdated(node);
+        let is_replaced = self.is_replaced(node);
         let detection = self.detection;
         let peer = self.peers.entry(node).or_insert_with(|| Peer {
             name: Arc::clone(&observation.name),
             metadata: Arc::clone(&observation.metadata),
             phase: observation.phase,
             founding: observation.founding,
-            health: None,
+            health: observation.health.clone(),
             is_foreign: false,
             standing: Standing::Seen,
             heartbeat: observation.heartbeat,
@@ -461,12 +449,10 @@ impl View {
         peer.phase = observation.phase;
         peer.founding = observation.founding;
         if peer.health != observation.health {
-            let before = peer.exclusion();
+            self.changed |= peer.is_live() && peer.health.exclusion != observation.health.exclusion;
             peer.health.clone_from(&observation.health);
-            self.changed |= peer.is_live() && peer.exclusion() != before;
         }
-        peer.is_foreign =
-            (peer.health.as_ref()).is_some_and(|health| self.origins.is_foreign(&health.origins));
+        peer.is_foreign = self.origins.is_foreign(&peer.health.origins);
         if observation.heartbeat > peer.heartbeat {
             peer.heartbeat = observation.heartbeat;
             peer.advances = peer.advances.saturating_add(1);
@@ -479,13 +465,13 @@ impl View {
         }
         match peer.phase {
             Phase::Leaving => self.handle_leaving(node),
-            Phase::Up if peer.moved && !outdated => self.raise(now, node),
+            Phase::Up if peer.moved && !is_replaced => self.raise(now, node),
             Phase::Up | Phase::Joining => {}
         }
     }
 
     /// Whether a newer incarnation lives at the node's address.
-    fn is_outdated(&self, node: NodeId) -> bool {
+    fn is_replaced(&self, node: NodeId) -> bool {
         let newest = NodeId {
             incarnation: u64::MAX,
             ..node
@@ -541,8 +527,6 @@ impl View {
             status: MemberStatus::Up,
             exclusion: self.exclusion.clone(),
             is_foreign: false,
-            is_outdated: false,
-            is_at_least_0_1_3: true,
         }
     }
 
@@ -555,13 +539,6 @@ impl View {
 impl Peer {
     fn is_live(&self) -> bool {
         matches!(self.standing, Standing::Up | Standing::Suspected)
-    }
-
-    fn exclusion(&self) -> Exclusion {
-        let health = self.health.as_ref();
-        health
-            .map(|health| health.exclusion.clone())
-            .unwrap_or_default()
     }
 
     fn bury(&mut self) {
@@ -581,13 +558,8 @@ impl Peer {
             name: Arc::clone(&self.name),
             metadata: Arc::clone(&self.metadata),
             status,
-            exclusion: self.exclusion(),
+            exclusion: self.health.exclusion.clone(),
             is_foreign: self.is_foreign,
-            is_outdated: self.health.is_none(),
-            is_at_least_0_1_3: self
-                .health
-                .as_ref()
-                .is_some_and(|health| health.is_at_least_0_1_3),
         }
     }
 }

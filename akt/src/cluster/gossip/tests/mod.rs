@@ -72,10 +72,11 @@ impl Net {
             },
             name: format!("node {number}").into(),
             cluster_id: cluster.to_owned(),
-            seeds: seeds.iter().map(|&seed| addr(seed)).collect(),
             gossip_interval: limits::GOSSIP_INTERVAL,
         };
-        Agent::start(config, self.wire(addr(number))).await
+        let agent = Agent::start(config, self.wire(addr(number))).await;
+        seeds.iter().for_each(|&seed| agent.gossip_with(addr(seed)));
+        agent
     }
 
     /// Waits until all messages for a node were read.

@@ -1,5 +1,7 @@
 //! Membership tests over an in-memory network, in virtual time.
 
+mod loopback;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -9,6 +11,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 use crate::base::time;
+use crate::cluster::discovery::{Provider, Static};
 use crate::cluster::driver::Command;
 use crate::cluster::error::JoinError;
 use crate::cluster::event::MemberEvent;
@@ -62,15 +65,13 @@ impl Net {
     }
 
     async fn join(&self, me: NodeId, seeds: &[NodeId]) -> Result<Running, JoinError> {
-        let seeds = seeds.iter().map(|node| node.addr).collect();
-        launch(
-            Settings {
-                seeds,
-                ..Settings::default()
-            },
-            self.plug(me),
-        )
-        .await
+        let addresses = Static::new(seeds.iter().map(|node| node.addr));
+        let settings = Settings {
+            discovery: (!seeds.is_empty()).then(|| Provider(Arc::new(addresses))),
+            seed_count: seeds.len(),
+            ..Settings::default()
+        };
+        launch(settings, self.plug(me)).await
     }
 
     /// Three members that know each other.
@@ -146,7 +147,16 @@ async fn unresponsive_seeds_are_reported() {
         .join(node(1), &[node(8), node(1), node(9)])
         .await
         .unwrap_err();
-    let tried = vec![node(8).addr, node(9).addr];
+    let no_majority = JoinError::NoMajority {
+        found: 1,
+        needed: 2,
+        tried: vec![node(8).addr, node(9).addr],
+    };
+    assert_eq!(error, no_majority);
+    assert!(error.is_transient());
+
+    let error = net.join(node(2), &[node(8)]).await.unwrap_err();
+    let tried = vec![node(8).addr];
     assert_eq!(
         error,
         JoinError::NoSeedAnswered {
