@@ -80,25 +80,27 @@ impl ReplicatorBuilder {
         self
     }
 
-    /// Sets how long a read or write waits for other replicas. See [`limits::CRDT_TIMEOUT`].
+    /// Sets how long a read or write waits for other replicas. Defaults to 5 seconds.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
-    /// Sets the time between anti-entropy rounds. See [`limits::CRDT_ANTI_ENTROPY_INTERVAL`].
+    /// Sets the time between anti-entropy rounds. Defaults to 1 second.
     pub fn anti_entropy_interval(mut self, interval: Duration) -> Self {
         self.anti_entropy_interval = interval;
         self
     }
 
-    /// Sets how long a replica that is down keeps counting. See [`limits::CRDT_FORGET_AFTER`].
+    /// Sets how long a replica that is down keeps counting. Defaults to 1 hour.
     pub fn forget_after(mut self, duration: Duration) -> Self {
         self.config.forget_after = duration;
         self
     }
 
-    /// Sets the age at which a writer's metadata may be pruned. See [`limits::CRDT_PRUNE_AFTER`].
+    /// Sets the age at which a writer's metadata may be pruned. Defaults to 7 days.
+    ///
+    /// Updates made during a partition that lasts more than half as long can be lost.
     ///
     /// A node becomes a new writer at each start, and after a quarter of this time. A replica warns of lost
     /// updates if a key is pruned while it lacks eight or more of its writers, even if it only fell behind.
@@ -108,7 +110,7 @@ impl ReplicatorBuilder {
     }
 
     /// Sets the number of keys at which this node stops creating more, and the number of deleted
-    /// keys that it remembers by name. See [`limits::CRDT_KEYS`].
+    /// keys that it remembers by name. Defaults to 1,048,576.
     ///
     /// A replica can hold a quarter more tombstones, and discards none while another replica is down and
     /// still counts. A discarded key never returns; that takes 32 bytes for each process that created such
@@ -118,7 +120,7 @@ impl ReplicatorBuilder {
         self
     }
 
-    /// Sets how long a client keeps a key after its last use. See [`limits::CRDT_CACHE_FOR`].
+    /// Sets how long a client keeps a key after its last use. Defaults to 60 seconds.
     pub fn cache_for(mut self, duration: Duration) -> Self {
         self.cache_for = duration;
         self
@@ -131,7 +133,7 @@ impl ReplicatorBuilder {
         self
     }
 
-    /// Sets the time between snapshots. See [`limits::CRDT_SNAPSHOT_INTERVAL`].
+    /// Sets the time between snapshots. Defaults to 10 seconds.
     pub fn snapshot_interval(mut self, interval: Duration) -> Self {
         self.snapshot_interval = interval;
         self
@@ -177,8 +179,8 @@ impl ReplicatorBuilder {
 
     /// Starts the replicator, which runs until the system shuts down.
     ///
-    /// Loads the snapshot, then waits up to [`limits::SERVICE_START_TIMEOUT`] for the data of the
-    /// reachable replicas, and as long again for the shared keys of the reachable datacenters.
+    /// Loads the snapshot, then waits up to 30 seconds for the data of the reachable replicas, and
+    /// as long again for the shared keys of the reachable datacenters.
     ///
     /// # Errors
     ///

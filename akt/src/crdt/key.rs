@@ -14,8 +14,7 @@ pub struct Key<T> {
 }
 
 impl<T: Crdt> Key<T> {
-    /// Creates a key. Operations on it fail if the name is empty or
-    /// [too long](crate::base::limits::CRDT_KEY_BYTES).
+    /// Creates a key. Operations on it fail if the name is empty or longer than 1,024 bytes.
     pub fn new(name: impl Into<Arc<str>>) -> Self {
         Self {
             name: name.into(),

@@ -44,8 +44,8 @@ impl DatacenterConfig {
         self
     }
 
-    /// Sets how often this node reads the control plane. Defaults to
-    /// [`DATACENTER_REFRESH`](limits::DATACENTER_REFRESH), and is at most a sixth of its TTL.
+    /// Sets how often this node reads the control plane. Defaults to 2 seconds, and is at most a
+    /// sixth of its TTL.
     pub fn refresh_interval(mut self, interval: Duration) -> Self {
         self.refresh_interval = interval;
         self

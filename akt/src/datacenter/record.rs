@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::base::limits::{DATACENTER_ENDPOINTS, DATACENTER_NAME_BYTES, DATACENTER_RECORD_BYTES};
 use crate::remote::dns;
 
-/// Changes only if older nodes must not use a record. They ignore unknown fields.
+/// The version of the stored record. A reader ignores unknown fields, so a new one needs no change.
 const FORMAT: u32 = 1;
 
 /// The description of a datacenter. A `&str` or `String` converts to one with only a name.

@@ -36,19 +36,20 @@ impl PubSubBuilder {
         }
     }
 
-    /// Sets how long `sync` and acknowledged publishes wait. See [`limits::PUBSUB_TIMEOUT`].
+    /// Sets how long `sync` and acknowledged publishes wait. Defaults to 10 seconds.
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.config.timeout = timeout;
         self
     }
 
-    /// Sets the size of the queue for each node. See [`limits::PUBSUB_QUEUE_BYTES`].
+    /// Sets the bytes queued for one node at which further messages to it are dropped. Defaults to
+    /// 32 MiB.
     pub fn queue_limit(mut self, bytes: usize) -> Self {
         self.config.queue_limit = bytes;
         self
     }
 
-    /// Sets how many message IDs this node remembers. See [`limits::PUBSUB_DEDUP_WINDOW`].
+    /// Sets how many message IDs this node remembers. Defaults to 65,536.
     pub fn dedup_window(mut self, ids: usize) -> Self {
         self.config.dedup_window = ids;
         self
@@ -63,7 +64,7 @@ impl PubSubBuilder {
 
     /// Starts pub/sub, which runs until the system shuts down.
     ///
-    /// Waits up to [`limits::SERVICE_START_TIMEOUT`] for the subscriptions of the other members.
+    /// Waits up to 30 seconds for the subscriptions of the other members.
     ///
     /// # Errors
     ///

@@ -67,7 +67,7 @@ impl PubSub {
     ///
     /// # Errors
     ///
-    /// Fails if the name is invalid, there are [too many](crate::base::limits::TOPICS) topics,
+    /// Fails if the name is invalid, there are too many topics (65,536 by default),
     /// another message type has the same wire name, or the system has shut down.
     pub fn topic<M: Wire + Clone>(&self, name: &str) -> Result<ClusterTopic<M>, TopicError> {
         let (type_id, namespace) = self.namespace()?;

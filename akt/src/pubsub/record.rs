@@ -7,15 +7,11 @@
 //! list(x)     = count:u32 x…        bytes = list(u8)        integers are little-endian
 //! ```
 //!
-//! With the flag `HAS_IDENTITY`, the last two groups are instead the halves of the ID's
-//! [identity](MessageId::identity), low one first. Releases before 0.1.4 take them for groups without members.
-//!
 //! The reply has one byte for each publication that wants an acknowledgment: 1 if it was accepted.
 
 use bytes::BufMut;
 
 use super::dedup::MessageId;
-use crate::base::identity::Identity;
 use crate::base::limits::TOPIC_NAME_BYTES_MAX;
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
 use crate::pattern::topic::relay::Filter;
@@ -26,7 +22,6 @@ pub(super) const PUBLISH: u8 = 1;
 const WANTS_ACK: u8 = 1;
 const HAS_FINGERPRINT: u8 = 2;
 const HAS_ID: u8 = 4;
-const HAS_IDENTITY: u8 = 8;
 
 /// The messages that a subscription selects.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -90,12 +85,10 @@ pub(super) struct Publication<'a> {
 impl<'a> Publication<'a> {
     pub(super) fn encode(&self, out: &mut Vec<u8>) {
         let flag = |is_set, bit| if is_set { bit } else { 0 };
-        let identity = self.id.and_then(|id| id.identity);
         out.put_u8(
             flag(self.wants_ack, WANTS_ACK)
                 | flag(self.fingerprint.is_some(), HAS_FINGERPRINT)
-                | flag(self.id.is_some(), HAS_ID)
-                | flag(identity.is_some(), HAS_IDENTITY),
+                | flag(self.id.is_some(), HAS_ID),
         );
         out.put_u64_le(self.type_id);
         put_bytes(out, self.topic);
@@ -103,13 +96,10 @@ impl<'a> Publication<'a> {
             out.put_u64_le(fingerprint);
         }
         if let Some(id) = self.id {
-            out.put_u128_le(id.hash);
+            out.put_u128_le(id.0);
         }
-        put_len(out, self.groups.len() + identity.map_or(0, |_| 2));
+        put_len(out, self.groups.len());
         self.groups.iter().for_each(|group| out.put_u64_le(*group));
-        if let Some(Identity(identity)) = identity {
-            out.put_u128_le(identity);
-        }
         put_bytes(out, self.payload);
     }
 
@@ -123,25 +113,18 @@ impl<'a> Publication<'a> {
         } else {
             None
         };
-        let hash = if has(HAS_ID) {
-            Some(input.u128()?)
+        let id = if has(HAS_ID) {
+            Some(MessageId(input.u128()?))
         } else {
             None
         };
-        let mut groups = input.list(Reader::u64)?;
-        let mut identity = None;
-        if has(HAS_IDENTITY) {
-            let high = u128::from(groups.pop()?);
-            let low = u128::from(groups.pop()?);
-            identity = Some(Identity(high << 64 | low));
-        }
         Some(Self {
             wants_ack: has(WANTS_ACK),
             type_id,
             topic,
             fingerprint,
-            id: hash.map(|hash| MessageId { hash, identity }),
-            groups,
+            id,
+            groups: input.list(Reader::u64)?,
             payload: input.bytes()?,
         })
     }

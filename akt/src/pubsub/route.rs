@@ -43,7 +43,7 @@ impl Group {
     pub(super) fn pick(&self, message_id: Option<MessageId>) -> Option<NodeId> {
         if let Some(id) = message_id {
             let score = |node: &NodeId| {
-                xxh3_64_with_seed(&id.hash.to_le_bytes(), stable_id(&node.to_string()))
+                xxh3_64_with_seed(&id.0.to_le_bytes(), stable_id(&node.to_string()))
             };
             return self.nodes.iter().map(|(node, _)| *node).max_by_key(score);
         }

@@ -17,10 +17,10 @@
 //! concurrent creation. So the set includes its *horizon*, the latest time of deletion that it covers,
 //! and a key carries the horizon of its creator. A replica discards a tombstone up to that time
 //! instead of applying it. A deletion is stamped above the horizons that its node knows, whatever
-//! its clock shows. Versions up to 0.1.3 pass horizons on, but neither set nor check them.
+//! its clock shows.
 //!
-//! Version 0.1.1 stores and passes on the origins of live keys, and the discarded set. It assigns
-//! none and drops those of a tombstone, which is then kept for good.
+//! In a snapshot of version 0.1.3 or earlier, a key may have no horizon. In one of 0.1.1, it may have no
+//! origins either, and its tombstone is then kept for good.
 
 use std::borrow::Cow;
 

@@ -41,7 +41,7 @@ pub(super) fn has_diverged(
     {
         return false;
     }
-    // Version 0.1.1 records and sends no origins, so their absence shows nothing.
+    // The keys in a snapshot of 0.1.1 have no origins, so their absence shows nothing.
     let has_origins = !own.origins.is_empty() && !origins.is_empty();
     if has_origins && !own.origins.iter().any(|origin| origins.contains(origin)) {
         return true;

@@ -31,7 +31,6 @@ pub(super) enum Message<'a> {
         purpose: Purpose,
         digest: u64,
         seen: Cow<'a, Context>,
-        /// Version 0.1.1 neither sends nor reads them.
         origins: Cow<'a, [Origin]>,
     },
     /// Announces a key's digest. The receiver pulls the key if its own differs.
@@ -155,7 +154,7 @@ impl<'a> Message<'a> {
                 purpose: purpose(input)?,
                 digest: input.u64()?,
                 seen: Cow::Owned(Context::decode(input)?),
-                origins: input.list(origin).unwrap_or_default().into(),
+                origins: input.list(origin)?.into(),
             },
             2 => Self::Offer {
                 name: input.str()?,

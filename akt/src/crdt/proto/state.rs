@@ -9,10 +9,9 @@
 //! list(x) = count:u32 x…        bytes = list(u8)        integers are little-endian
 //! ```
 //!
-//! The list of types ends with tags, which version 0.1.1 merges as if they were types: `~` and 32
-//! hexadecimal digits for each origin, and `~@` and a decimal number for the time of a deletion.
-//! Before them come `|` and a decimal number for each [horizon](super::discard). Versions up to
-//! 0.1.3 merge those as types, so they stay among the types here, which keeps the digests equal.
+//! The list of types ends with tags: `~` and 32 hexadecimal digits for each origin, and `~@` and a
+//! decimal number for the time of a deletion. Before them come `|` and a decimal number for each
+//! [horizon](super::discard), which also stay among the types in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -34,8 +33,8 @@ const HORIZON_TAG: char = '|';
 pub(crate) struct Origin(pub(crate) Dot);
 
 impl Origin {
-    /// Returns the first origin of a process. As a dot, it lies in the far future, which keeps
-    /// version 0.1.1 from pruning the discarded set.
+    /// Returns the first origin of a process. As a dot, it lies in the far future, so it is never old
+    /// enough to be pruned.
     pub(crate) fn first(rng: &mut Rng) -> Self {
         let random = Dot::from(rng.next_u64()) << 64 | Dot::from(rng.next_u64());
         Self(writer_of(1 << 127 | random >> 2))
@@ -132,8 +131,8 @@ pub(crate) struct State {
     /// In milliseconds since the Unix epoch, which orders tombstones for discarding. It is 0 in a
     /// reply that stands for a discarded tombstone.
     pub(crate) deleted_at: u64,
-    /// Sorted. There are several if nodes created the key concurrently, and none if they all ran
-    /// version 0.1.1.
+    /// Sorted. There are several if nodes created the key concurrently, and none if the key comes from
+    /// a snapshot of version 0.1.1.
     pub(crate) origins: Vec<Origin>,
     /// Sorted. There are several only if nodes created the key concurrently with different types.
     /// The tags of the horizons follow them.
@@ -384,7 +383,7 @@ impl State {
     pub(crate) fn digest(&self) -> u64 {
         let mut bytes = Vec::with_capacity(256);
         if self.is_deleted {
-            // Version 0.1.1 keeps no tags on a tombstone, and must get the same digest.
+            // Tombstones are equal whatever their tags. Those in a snapshot of 0.1.1 have none.
             Self::tombstone().encode_header(&mut bytes);
         } else {
             self.encode_header(&mut bytes);

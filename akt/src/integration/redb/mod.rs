@@ -37,7 +37,7 @@
 //! Two kinds of message have no field names, and only the type that wrote them can read them:
 //!
 //! - Messages written by akt 0.1.0. Loading the queue with the unchanged type migrates them in one
-//!   transaction. After that, akt 0.1.0 can load the queue only when it is empty.
+//!   transaction.
 //! - Messages that exceed the size limit or the decoding memory budget of the named encoding.
 
 mod queue;

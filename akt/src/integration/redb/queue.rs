@@ -26,8 +26,8 @@ pub(super) const HEADS: TableDefinition<'_, &str, (u64, u64, u64, u64)> =
 pub(super) const MESSAGES: TableDefinition<'_, (&str, u64), &[u8]> =
     TableDefinition::new("akt.delivery.1.messages");
 
-/// Maps a queue name to the wire name of the message type that it was last loaded with. Versions up
-/// to 0.1.1 neither read nor update it.
+/// Maps a queue name to the wire name of the message type that it was last loaded with. A queue
+/// that version 0.1.1 or earlier wrote has no entry.
 const TYPES: TableDefinition<'_, &str, &str> = TableDefinition::new("akt.delivery.1.types");
 
 /// A file-backed durable queue. Created by [`DeliveryStore::queue`](super::DeliveryStore::queue).

@@ -1,7 +1,6 @@
 //! The table of rejected messages.
 //!
-//! Versions up to 0.1.4 do not open this table. After a rollback, they use the rest of the queue and
-//! leave its rejected messages unchanged. `tests/compat` has a golden file.
+//! A file of version 0.1.4 or earlier lacks this table. `tests/compat` has a golden file.
 
 use std::sync::Arc;
 
