@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::support::Wait;
 use akt::cluster::Cluster;
 use akt::grain::{Grains, GrainsBuilder};
+use akt::node::NodeBuilder;
 use akt::remote::{Identity, Remote};
 use akt::system::ActorSystem;
 use tokio::runtime::{Builder, Runtime};
@@ -16,9 +17,33 @@ use tokio::time::Instant;
 /// The timeout for operations that should take milliseconds.
 pub const PATIENCE: Duration = Duration::from_secs(20);
 
+/// Returns the builder of a node without a socket, which ignores the environment and signals.
+pub fn alone(name: &str) -> NodeBuilder {
+    akt::Node::builder(name)
+        .read_env(false)
+        .handle_signals(false)
+}
+
+/// Returns the builder of a member of the cluster `it`, on a free loopback port. Without `seeds`,
+/// it founds the cluster.
+///
+/// # Panics
+/// Panics if the identity cannot be derived.
+pub fn member(name: &str, seeds: &[SocketAddr]) -> NodeBuilder {
+    alone(name)
+        .node_name(name)
+        .listen("127.0.0.1:0")
+        .seeds(seeds)
+        .identity(Identity::development("a phrase that the tests share").expect("an identity"))
+        .remote(|remote| remote.cluster_id("it"))
+        .cluster(|cluster| cluster.gossip_interval(Duration::from_millis(50)))
+}
+
 /// A cluster member that hosts grains.
 #[derive(Debug)]
 pub struct Node {
+    /// The node itself.
+    pub node: akt::Node,
     /// The actor system.
     pub system: ActorSystem,
     /// The remoting handle.
@@ -60,41 +85,29 @@ impl Node {
         suspect_after: Duration,
         down_after: Duration,
     ) -> Self {
+        let builder = member(name, seeds)
+            .cluster(|cluster| cluster.suspect_after(suspect_after).down_after(down_after))
+            .grains(register);
+        Self::start_from(builder)
+    }
+
+    /// Starts a node that listens, such as one of [`member`].
+    ///
+    /// # Panics
+    /// Panics if the node fails to start.
+    pub fn start_from(builder: NodeBuilder) -> Self {
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
             .enable_all()
             .build()
             .expect("a runtime starts");
-        let (system, remote, cluster, grains) = runtime.wait(async {
-            let system = ActorSystem::new(name).expect("a system starts");
-            let identity =
-                Identity::development("a phrase that the tests share").expect("an identity");
-            let remote = Remote::builder()
-                .bind("127.0.0.1:0")
-                .cluster_id("it")
-                .identity(identity)
-                .start(&system)
-                .await
-                .expect("remoting starts");
-            let cluster = Cluster::builder()
-                .name(name)
-                .seeds(seeds.iter().copied())
-                .gossip_interval(Duration::from_millis(50))
-                .suspect_after(suspect_after)
-                .down_after(down_after)
-                .start(&remote)
-                .await
-                .expect("the node joins");
-            let grains = register(Grains::builder(&cluster))
-                .start()
-                .expect("grains start");
-            (system, remote, cluster, grains)
-        });
+        let node = runtime.wait(builder.start()).expect("the node starts");
         Self {
-            system,
-            remote,
-            cluster,
-            grains,
+            system: node.system().clone(),
+            remote: node.remote().expect("the node listens").clone(),
+            cluster: node.cluster().clone(),
+            grains: node.grains().clone(),
+            node,
             runtime,
         }
     }

@@ -175,29 +175,23 @@ async fn stop_hook_can_call_a_grain_that_is_moving() {
 #[tokio::test(flavor = "multi_thread")]
 async fn member_owns_nothing_until_its_grains_start() {
     let first = host(None).await;
-    let system = ActorSystem::new("late").unwrap();
-    let remote = Remote::builder()
-        .bind("127.0.0.1:0")
-        .cluster_id("handoff")
-        .identity(Identity::development("handoff").unwrap());
-    let remote = remote.start(&system).await.unwrap();
-    let cluster = Cluster::builder()
-        .seeds([first.cluster().local_node().addr])
-        .start(&remote)
-        .await
-        .unwrap();
+    // A node configures its grain service after it has joined, so this holds it between the two.
+    let (resume, resumed) = std::sync::mpsc::channel();
+    let late = frontend(Some(&first)).grains(move |grains| {
+        tokio::task::block_in_place(|| resumed.recv()).unwrap();
+        grains.register_kind(journals())
+    });
+    let late = task(late.start());
     until("it is a member", || first.cluster().members().len() == 2).await;
     for key in 0..KEYS {
         first.grain::<Journal>(key).append(0, 7).await.unwrap();
     }
-    let grains = Grains::builder(&cluster)
-        .register_kind(journals())
-        .start()
-        .unwrap();
+    resume.send(()).unwrap();
+    let late = late.await.unwrap();
     for key in 0..KEYS {
-        assert_eq!(system.grain::<Journal>(key).read(0).await, Ok(vec![7]));
+        assert_eq!(late.grain::<Journal>(key).read(0).await, Ok(vec![7]));
     }
-    assert!(grains.count() > 0);
+    assert!(late.grains().count() > 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

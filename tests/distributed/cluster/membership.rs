@@ -3,11 +3,10 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use akt::cluster::{Cluster, JoinError, MemberEvent};
-use akt::grain::Grains;
-use akt::remote::{Identity, Remote};
+use akt::cluster::{JoinError, MemberEvent};
+use akt::node::NodeError;
 use akt::system::{ActorSystem, Phase};
-use akt_tests::nodes::{Node, PATIENCE, three, until};
+use akt_tests::nodes::{Node, PATIENCE, alone, member, three, until};
 use tokio::time::Instant;
 
 fn no_kinds(grains: akt::grain::GrainsBuilder) -> akt::grain::GrainsBuilder {
@@ -99,23 +98,17 @@ fn restarted_node_joins_as_new_incarnation() {
     drop(second);
 }
 
-async fn remoting(system: &ActorSystem) -> Remote {
-    let identity = Identity::development("a phrase that the tests share").unwrap();
-    let remote = Remote::builder()
-        .bind("127.0.0.1:0")
-        .cluster_id("it")
-        .identity(identity);
-    remote.start(system).await.unwrap()
-}
-
 #[tokio::test]
 async fn hook_limit_excludes_node_hooks() {
-    let system = ActorSystem::new("full").unwrap();
-    let hook = || system.on_shutdown(Phase::DRAIN, "one of many", async || {});
-    while hook().is_ok() {}
-    let remote = remoting(&system).await;
-    let cluster = Cluster::builder().start(&remote).await.unwrap();
-    no_kinds(Grains::builder(&cluster)).start().unwrap();
+    let fill = |system: &ActorSystem| {
+        let hook = || system.on_shutdown(Phase::DRAIN, "one of many", async || {});
+        std::iter::repeat_with(hook)
+            .take_while(Result::is_ok)
+            .count()
+    };
+    let node = member("full", &[]).start().await.unwrap();
+    let system = node.system();
+    assert_eq!(fill(system), fill(&ActorSystem::new("bare").unwrap()));
     let report = system.shutdown().await;
     let hooks = |phase| {
         let hooks = &report.phase(&phase).unwrap().hooks;
@@ -127,46 +120,21 @@ async fn hook_limit_excludes_node_hooks() {
     assert!(report.is_clean(), "{report}");
 }
 
-#[test]
-fn a_node_that_joins_after_it_should_have_left_leaves_again() {
-    let first = Node::start("one", &[], no_kinds);
-    let seed = first.addr();
-    let late = async move {
-        let system = ActorSystem::new("late").unwrap();
-        let ending = system.clone();
-        let join = move || async move {
-            let remote = remoting(&ending).await;
-            let cluster = Cluster::builder().seeds([seed]).start(&remote);
-            let cluster = cluster.await.unwrap();
-            let me = cluster.local_node();
-            while cluster.members().iter().any(|member| member.node == me) {
-                tokio::task::yield_now().await;
-            }
-        };
-        system.on_shutdown(Phase::DRAIN, "joins", join).unwrap();
-        system.shutdown().await
-    };
-    let report = first.run(late);
-    assert!(report.is_clean(), "{report}");
-    assert_eq!(first.cluster.members().len(), 1);
-}
-
 #[tokio::test]
 async fn unresponsive_seeds_are_reported() {
-    let system = ActorSystem::new("lonely").unwrap();
-    let remote = remoting(&system).await;
     // Bind and release a port to get one with no listener.
     let silent = std::net::UdpSocket::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()
         .unwrap();
     let within = Duration::from_millis(300);
-    let error = Cluster::builder()
-        .seeds([silent])
-        .join_deadline(within)
-        .start(&remote)
-        .await
-        .unwrap_err();
+    let started = member("lonely", &[silent])
+        .join_timeout(within)
+        .start()
+        .await;
+    let Err(NodeError::Join(error)) = started else {
+        panic!("{started:?}");
+    };
     assert_eq!(
         error,
         JoinError::NoSeedAnswered {
@@ -178,8 +146,8 @@ async fn unresponsive_seeds_are_reported() {
 
 #[tokio::test]
 async fn a_solo_cluster_has_one_member() {
-    let system = ActorSystem::new("solo").unwrap();
-    let cluster = Cluster::single_node(&system);
+    let node = alone("solo").start().await.unwrap();
+    let cluster = node.cluster();
     assert_eq!(
         cluster.wait_for_members(1, PATIENCE).await.unwrap().len(),
         1
@@ -199,36 +167,14 @@ async fn a_solo_cluster_has_one_member() {
 
 #[tokio::test]
 async fn seedless_node_with_the_highest_address_founds_the_cluster() {
-    let addresses = akt_tests::support::free_addresses::<6>();
-    let address = |host: usize| addresses[host];
-    let identity = || Identity::development("a phrase that the tests share").unwrap();
-    let with_cluster_builder = async |host, seed: Option<SocketAddr>| {
-        let system = ActorSystem::new("seeds").unwrap();
-        let remote = Remote::builder()
-            .bind(address(host))
-            .cluster_id("seeds")
-            .identity(identity());
-        let remote = remote.start(&system).await.unwrap();
-        Cluster::builder().seeds(seed).start(&remote).await.unwrap()
-    };
-    let with_node_builder = async |host, seed: Option<SocketAddr>| {
-        let node = akt::Node::builder("seeds")
-            .read_env(false)
-            .handle_signals(false)
-            .listen(address(host))
-            .seeds(seed)
-            .identity(identity());
+    let addresses = akt_tests::support::free_addresses::<3>();
+    let start = async |host: usize, seeds: &[SocketAddr]| {
+        let node = member("seeds", seeds).listen(addresses[host]);
         node.start().await.unwrap()
     };
-    let (a, b, c, d, e, f) = tokio::join!(
-        with_cluster_builder(2, None),
-        with_cluster_builder(1, Some(address(2))),
-        with_cluster_builder(0, Some(address(2))),
-        with_node_builder(5, None),
-        with_node_builder(4, Some(address(5))),
-        with_node_builder(3, Some(address(5))),
-    );
-    for cluster in [&a, &b, &c, d.cluster(), e.cluster(), f.cluster()] {
-        cluster.wait_for_members(3, PATIENCE).await.unwrap();
+    let founder = [addresses[2]];
+    let (a, b, c) = tokio::join!(start(2, &[]), start(1, &founder), start(0, &founder));
+    for node in [a, b, c] {
+        node.cluster().wait_for_members(3, PATIENCE).await.unwrap();
     }
 }

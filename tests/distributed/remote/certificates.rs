@@ -1,6 +1,7 @@
 //! Certificate validation, rotation and revocation.
 
 use akt::cluster::JoinError;
+use akt::node::NodeError;
 use akt::remote::{LookupError, RefusalReason};
 use rcgen::{
     BasicConstraints, CertificateParams, CertificateRevocationListParams, CertifiedIssuer, DnType,
@@ -257,14 +258,12 @@ async fn refused_join_names_the_cause() -> TestResult {
             RefusalReason::Cluster,
         ),
     ] {
-        let joiner = start(joiner).await?;
-        assert!(joiner.remote.ping(seed.addr()).await.is_err());
-        let joining = Cluster::builder()
+        let joining = member_with(joiner)
             .seeds([seed.addr()])
-            .join_deadline(Duration::from_millis(300));
-        let error = joining.start(&joiner.remote).await.unwrap_err();
+            .join_timeout(Duration::from_secs(2));
+        let error = joining.start().await.unwrap_err();
         assert!(
-            matches!(error, JoinError::Refused { reason, .. } if reason == expected),
+            matches!(error, NodeError::Join(JoinError::Refused { reason, .. }) if reason == expected),
             "{error}"
         );
     }

@@ -169,7 +169,7 @@ async fn balancing_selects_the_member_for_a_spawn() -> TestResult {
         );
         for _ in 0..2 {
             client
-                .lookup::<crate::remote::Teller>("7")
+                .lookup_on_members::<crate::remote::Teller>("7")
                 .await?
                 .greet()
                 .await?;
@@ -314,7 +314,7 @@ async fn spawns_and_listings_need_permission() -> TestResult {
     Ok(())
 }
 
-/// Like a node of 0.1.3, one without a grain service does not serve these requests.
+/// A node without a grain service does not serve these requests.
 #[tokio::test]
 async fn node_without_the_requests_reports_them_as_unsupported() -> TestResult {
     let system = ActorSystem::new("shop")?;

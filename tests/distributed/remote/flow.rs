@@ -286,7 +286,7 @@ async fn full_mailbox_pauses_a_client_through_any_member() -> TestResult {
         .start()
         .await?;
     for name in ["a", "b", "c", "d", "e", "f"] {
-        host.spawn::<Named>(()).name(name).await?;
+        host.spawn_global::<Named>(()).name(name).await?;
         let actor = client.lookup_global::<Named>(name).await?;
         let mut sent = 0;
         host.system().suspend(name);

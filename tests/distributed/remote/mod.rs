@@ -131,6 +131,13 @@ async fn start(builder: RemoteBuilder) -> Result<Node, Box<dyn std::error::Error
     Ok(Node { system, remote })
 }
 
+/// Returns the builder of a cluster member with these settings of remoting.
+fn member_with(remote: RemoteBuilder) -> akt::node::NodeBuilder {
+    akt_tests::nodes::alone("node")
+        .remote(|_| remote)
+        .listen("127.0.0.1:0")
+}
+
 async fn node() -> Result<Node, Box<dyn std::error::Error>> {
     start(builder("a phrase for tests")?).await
 }

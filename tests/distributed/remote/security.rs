@@ -1,11 +1,12 @@
 //! Authorization by certificate, and limits on connections.
 
-use crate::remote::{Account, TestResult, builder, soon, start};
+use crate::remote::{Account, TestResult, builder, member_with, soon, start};
 use akt::prelude::*;
 use std::time::Duration;
 
 use crate::remote::operations::accounts;
 use akt::cluster::JoinError;
+use akt::node::NodeError;
 use akt::remote::{LookupError, OperationError, Permissions, RefusalReason, RemoteBuilder};
 
 fn client(name: &str) -> RemoteBuilder {
@@ -88,35 +89,35 @@ async fn policy_decides_by_name() -> TestResult {
 #[tokio::test]
 async fn restricted_peer_can_neither_join_nor_replace_a_member() -> TestResult {
     let first = std::sync::OnceLock::new();
-    let seed = start(builder("p")?.authorize(move |peer| {
+    let seed = member_with(builder("p")?.authorize(move |peer| {
         if first.get_or_init(|| peer.der().to_vec()) == peer.der() {
             Permissions::MEMBER
         } else {
             Permissions::CALL
         }
     }))
+    .start()
     .await?;
-    let cluster = Cluster::builder().start(&seed.remote).await?;
+    let cluster = seed.cluster();
+    let seed_addr = cluster.local_node().addr;
     let member = start(builder("p")?).await?;
     member.account().await?;
-    let account = seed
-        .remote
-        .lookup::<Account>(member.addr(), "account")
-        .await?;
+    let remote = seed.remote().ok_or("the seed listens")?;
+    let account = remote.lookup::<Account>(member.addr(), "account").await?;
     let restricted = start(builder("p")?.advertise(member.addr())).await?;
-    restricted.remote.ping(seed.addr()).await?;
-    let joined = Cluster::builder()
-        .seeds([seed.addr()])
-        .join_deadline(Duration::from_secs(1))
-        .start(&restricted.remote)
+    restricted.remote.ping(seed_addr).await?;
+    let joined = member_with(builder("p")?.advertise(member.addr()))
+        .seeds([seed_addr])
+        .join_timeout(Duration::from_secs(2))
+        .start()
         .await;
     assert!(
         matches!(
             joined,
-            Err(JoinError::Refused {
+            Err(NodeError::Join(JoinError::Refused {
                 reason: RefusalReason::Unauthorized,
                 ..
-            })
+            }))
         ),
         "{joined:?}"
     );

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use akt::crdt::Consistency::{All, Local, Majority};
 use akt::crdt::{Change, CrdtError, GCounter, Key, ORSet, Replicator, ReplicatorBuilder};
-use akt::prelude::*;
 use akt_tests::nodes::{Node, PATIENCE, three, until};
 use akt_tests::support::soon;
 use futures_util::FutureExt;
@@ -65,7 +64,7 @@ fn client_reads_and_writes_through_the_replicas() {
 
 #[tokio::test(start_paused = true)]
 async fn client_without_replicas_fails_and_keeps_nothing() {
-    let cluster = Cluster::single_node(&ActorSystem::new("test").unwrap());
+    let cluster = super::single_node().await;
     let client = Replicator::builder(&cluster)
         .role("data")
         .start()

@@ -16,6 +16,10 @@ use futures_util::FutureExt;
 use tokio::sync::mpsc;
 
 use crate::replication::pubsub::{Order, OrderV2};
+use crate::replication::single_node;
+
+/// The largest value of a key.
+const VALUE_BYTES: usize = 32 << 20;
 
 fn builder(node: &Node) -> ReplicatorBuilder {
     Replicator::builder(&node.cluster).timeout(PATIENCE)
@@ -23,10 +27,6 @@ fn builder(node: &Node) -> ReplicatorBuilder {
 
 fn start(node: &Node) -> Replicator {
     node.run(builder(node).start()).unwrap()
-}
-
-fn single_node() -> Cluster {
-    Cluster::single_node(&ActorSystem::new("test").unwrap())
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn crashed_replica_blocks_all_but_not_majority() {
 
 #[tokio::test(start_paused = true)]
 async fn unreached_level_fails_but_keeps_the_write() {
-    let data = Replicator::builder(&single_node())
+    let data = Replicator::builder(&single_node().await)
         .min_replicas(3)
         .start()
         .await
@@ -120,7 +120,7 @@ async fn unreached_level_fails_but_keeps_the_write() {
 
 #[tokio::test(start_paused = true)]
 async fn failed_updates_change_nothing() {
-    let cluster = single_node();
+    let cluster = single_node().await;
     let data = Replicator::builder(&cluster)
         .max_keys(1)
         .start()
@@ -135,7 +135,7 @@ async fn failed_updates_change_nothing() {
     let before = data.stats();
 
     assert_eq!(add("a".into(), u64::MAX).await, Err(CrdtError::Overflow));
-    let huge = "x".repeat(akt::base::limits::CRDT_VALUE_BYTES);
+    let huge = "x".repeat(VALUE_BYTES);
     assert!(matches!(
         add(huge, 1).await,
         Err(CrdtError::TooLarge { .. })
@@ -172,7 +172,7 @@ async fn failed_updates_change_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn deleted_keys_free_capacity() -> Result<(), CrdtError> {
-    let builder = Replicator::builder(&single_node()).max_keys(200);
+    let builder = Replicator::builder(&single_node().await).max_keys(200);
     let data = builder.start().await.unwrap();
     let key = |number: u32| Key::<GCounter>::new(number.to_string());
     let mut first = data.subscribe(&key(0))?;
@@ -193,7 +193,7 @@ async fn deleted_keys_free_capacity() -> Result<(), CrdtError> {
 
 #[tokio::test(start_paused = true)]
 async fn invalid_settings_and_second_start_fail() {
-    let cluster = single_node();
+    let cluster = single_node().await;
     let builder = || Replicator::builder(&cluster);
     let invalid = builder().prune_after(Duration::ZERO).start().await;
     assert!(matches!(
@@ -220,7 +220,7 @@ impl Watcher {
 
 #[tokio::test(start_paused = true)]
 async fn subscribers_get_the_latest_value_and_the_deletion() {
-    let cluster = single_node();
+    let cluster = single_node().await;
     let data = Replicator::builder(&cluster).start().await.unwrap();
     let key = Key::<GCounter>::new("count");
     let mut changes = data.subscribe(&key).unwrap();
@@ -263,7 +263,7 @@ async fn type_arguments_are_part_of_the_key_type() {
     fn key<T: Wire>() -> String {
         format!("{:?}", Key::<LWWRegister<T>>::new("key"))
     }
-    let cluster = single_node();
+    let cluster = single_node().await;
     let data = Replicator::builder(&cluster).start().await.unwrap();
     let numbers = Key::<LWWRegister<Vec<Page<u8>>>>::new("pages");
     data.update(&numbers, Local, |pages| pages.set(&Vec::new()))

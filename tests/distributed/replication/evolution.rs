@@ -22,7 +22,7 @@ fn new(id: u64) -> New {
 }
 
 async fn start() -> Replicator {
-    let cluster = Cluster::single_node(&ActorSystem::new("test").unwrap());
+    let cluster = super::single_node().await;
     Replicator::builder(&cluster).start().await.unwrap()
 }
 

@@ -7,6 +7,9 @@ use akt::prelude::*;
 use akt::pubsub::{ClusterTopic, PubSub, PubSubError};
 use akt_tests::nodes::{Node, PATIENCE, three, until};
 
+/// The largest message that can be published.
+const MESSAGE_BYTES: usize = 8 << 20;
+
 #[message(name = "test.Order")]
 #[derive(Clone)]
 pub struct Order {
@@ -296,7 +299,7 @@ fn bad_input_is_a_typed_error() {
 
     let inbox = b.inbox(|inbox| b.pubsub.topic::<String>("text")?.subscribe(inbox));
     let topic = a.pubsub.topic::<String>("text").unwrap();
-    let huge = "x".repeat(akt::base::limits::PUBSUB_MESSAGE_BYTES + 1);
+    let huge = "x".repeat(MESSAGE_BYTES + 1);
     assert_eq!(topic.publish(huge.clone()).dropped, 1);
     assert!(matches!(
         a.node.run(topic.publish_acked(huge)),

@@ -25,15 +25,15 @@ const GOLDEN_WITH_ORIGINS: &[u8] = include_bytes!("snapshot-v1-origins.bin");
 type Cart = ORMap<String, PNCounter>;
 
 async fn open(path: &Path) -> Result<(ActorSystem, Replicator), SnapshotError> {
-    let system = ActorSystem::new("test").unwrap();
-    match Replicator::builder(&Cluster::single_node(&system))
+    let cluster = super::single_node().await;
+    match Replicator::builder(&cluster)
         .snapshot_file(path)
         .max_keys(4)
         .anti_entropy_interval(Duration::from_millis(10))
         .start()
         .await
     {
-        Ok(data) => Ok((system, data)),
+        Ok(data) => Ok((cluster.system().clone(), data)),
         Err(ReplicatorError::Snapshot(error)) => Err(error),
         Err(error) => panic!("{error}"),
     }
@@ -159,7 +159,7 @@ async fn failed_save_keeps_the_previous_file() {
 async fn saves_periodically() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("data");
-    let builder = Replicator::builder(&Cluster::single_node(&ActorSystem::new("test").unwrap()));
+    let builder = Replicator::builder(&super::single_node().await);
     let builder = builder
         .snapshot_file(&path)
         .snapshot_interval(Duration::from_millis(5));

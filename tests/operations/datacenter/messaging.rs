@@ -165,7 +165,7 @@ async fn actors_are_looked_up_and_watched() {
     );
 
     let plain = us.system().spawn(Worker(1)).name("plain").await.unwrap();
-    let global = us.spawn::<Worker>(2).name("global").await.unwrap();
+    let global = us.spawn_global::<Worker>(2).name("global").await.unwrap();
     assert_eq!(
         all(&us)
             .local()

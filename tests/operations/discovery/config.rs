@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use akt::cluster::Cluster;
+use akt::Node;
 use akt::cluster::discovery::Static;
 use akt::integration::consul::Consul;
 use akt::integration::dns::Dns;
@@ -94,11 +94,11 @@ fn debug_output_omits_secrets() {
 fn seeds_beside_a_provider_cause_a_warning() {
     let warnings = Warnings::capture();
     let seeds = ["127.0.0.1:7000"];
-    let with_provider = Cluster::builder().discovery(Static::new(seeds));
-    let with_seeds = Cluster::builder().seed_hosts(seeds).seed_hosts(seeds);
+    let with_provider = Node::builder("shop").discovery(Static::new(seeds));
+    let with_seeds = Node::builder("shop").cluster(|cluster| cluster.seeds(seeds).seeds(seeds));
     assert_eq!(warnings.take(), "");
-    drop(with_provider.seed_hosts(seeds));
+    drop(with_provider.cluster(|cluster| cluster.seeds(seeds)));
     assert!(warnings.take().contains("discovery provider is ignored"));
     drop(with_seeds.discovery(Static::new(seeds)));
-    assert!(warnings.take().contains("`seed_hosts` is ignored"));
+    assert!(warnings.take().contains("`seeds` is ignored"));
 }

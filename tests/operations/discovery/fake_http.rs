@@ -2,13 +2,15 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use akt::base::limits::DISCOVERY_ADDRESSES;
 use akt::integration::kubernetes::Kubernetes;
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
 use crate::discovery::watch::{assert_fails, first};
+
+/// The most addresses that a provider may report.
+const DISCOVERY_ADDRESSES: usize = 4096;
 
 /// Sends one response per connection, and then stops replying.
 pub async fn serve(responses: Vec<String>) -> SocketAddr {
