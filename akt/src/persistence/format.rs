@@ -12,7 +12,7 @@ use super::record_kind::RecordKind;
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
 use crate::actor::remoting::transport::{
-    DUE, ENVELOPE, ERASE_DROPPED, KEYED, KEYED_AND_CHECKED, SAVE, TASK, TRANSACTION, WAKE,
+    DUE, ENVELOPE, ERASE_DROPPED, KEYED, SAVE, TASK, TRANSACTION, WAKE,
 };
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
@@ -24,8 +24,8 @@ use crate::wire::{
 
 const VERSION: u8 = 1;
 
-/// The version byte of a state with a collection in use. The payload is the same, but versions up to
-/// 0.1.2 refuse it. Version 0.1.1 would otherwise drop the collection's header when it saves the state.
+/// The version byte of a state with a collection in use. The payload is the same, and the byte tells a
+/// load to look for headers that the running code would drop.
 pub(super) const WITH_COLLECTIONS: u8 = 2;
 
 /// The version byte of an encrypted value.
@@ -404,8 +404,8 @@ pub(super) fn read_note<T: Wire>(value: &Composite<'_>, name: &str) -> Option<T>
     T::decode_named(value.field(name)?, None).ok()
 }
 
-/// The fault of an envelope that an entity does not know. Callers recognize older nodes by it.
-pub(crate) const MALFORMED_ENVELOPE: &str = "malformed durable envelope";
+/// The fault of an envelope that an entity does not know.
+pub(super) const MALFORMED_ENVELOPE: &str = "malformed durable envelope";
 
 /// Takes the place of a handler in the names of the idempotency keys of transactions.
 pub(super) const TRANSACTION_METHOD: MethodId = MethodId::of("akt.transaction");
@@ -460,8 +460,6 @@ pub(crate) enum Envelope {
         method: MethodId,
         key: Bytes,
         body: Bytes,
-        /// Reusing the key with other arguments is an error. Version 0.1.1 refuses such a call.
-        checks_arguments: bool,
     },
     /// Tells the entity to read the records that are due at `now`.
     Wake {
@@ -472,21 +470,18 @@ pub(crate) enum Envelope {
         activation: u64,
         token: u64,
     },
-    /// Makes the activation write, which ends it if it was superseded.
-    Probe,
-    /// Makes the activation save its state, if it has a stored one. Version 0.1.4 refuses it.
+    /// Makes the activation save its state, if it has a stored one.
     Save,
-    /// Makes the activation erase dropped fields from its state and a page of entries. Version 0.1.3
-    /// refuses it.
+    /// Makes the activation erase dropped fields from its state and a page of entries.
     EraseDropped {
         from: Bytes,
     },
-    /// An encoded [`Report`](super::task::Report). Version 0.1.2 refuses it.
+    /// An encoded [`Report`](super::task::Report).
     Task(Bytes),
     Transaction(TransactionCall),
     /// Only activates a grain, whose handler `method` a transaction is about to call. It is encoded as
-    /// the start of that call, so it is authorized in the same way, and version 0.1.2 refuses it
-    /// after the activation. With `READ_EVENTS` as the method, it asks for the call hook's decision.
+    /// the start of that call, so it is authorized in the same way. With `READ_EVENTS` as the
+    /// method, it asks for the call hook's decision.
     Load {
         method: MethodId,
     },
@@ -495,20 +490,10 @@ pub(crate) enum Envelope {
 impl Envelope {
     pub(crate) fn into_call(self, sink: Option<Box<dyn ReplySink>>) -> InboundCall {
         let body = match self {
-            Self::Keyed {
-                method,
-                key,
-                body,
-                checks_arguments,
-            } => {
-                let tag = if checks_arguments {
-                    KEYED_AND_CHECKED
-                } else {
-                    KEYED
-                };
+            Self::Keyed { method, key, body } => {
                 let length = u16::try_from(key.len()).unwrap_or(u16::MAX);
                 [
-                    &[tag][..],
+                    &[KEYED][..],
                     &method.0.to_be_bytes(),
                     &length.to_be_bytes(),
                     &key,
@@ -520,7 +505,6 @@ impl Envelope {
             Self::Due { activation, token } => {
                 [&[DUE][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
             }
-            Self::Probe => vec![3],
             Self::Save => vec![SAVE],
             Self::EraseDropped { from } => [&[ERASE_DROPPED][..], &from].concat(),
             Self::Task(report) => [&[TASK][..], &report].concat(),
@@ -533,17 +517,12 @@ impl Envelope {
     pub(super) fn decode(call: &InboundCall) -> Option<Self> {
         let mut body = call.body.clone();
         Some(match body.try_get_u8().ok()? {
-            tag @ (KEYED | KEYED_AND_CHECKED) => {
+            KEYED => {
                 let method = MethodId(body.try_get_u32().ok()?);
                 let length = usize::from(body.try_get_u16().ok()?);
                 let key = (length <= body.len().min(DURABLE_NAME_BYTES))
                     .then(|| body.split_to(length))?;
-                Self::Keyed {
-                    method,
-                    key,
-                    body,
-                    checks_arguments: tag == KEYED_AND_CHECKED,
-                }
+                Self::Keyed { method, key, body }
             }
             WAKE => Self::Wake {
                 now: body.try_get_u64().ok()?,
@@ -552,7 +531,6 @@ impl Envelope {
                 activation: body.try_get_u64().ok()?,
                 token: body.try_get_u64().ok()?,
             },
-            3 => Self::Probe,
             SAVE if call.outsider.is_internal() => Self::Save,
             ERASE_DROPPED if call.outsider.is_internal() => Self::EraseDropped { from: body },
             TASK => Self::Task(body),

@@ -5,13 +5,14 @@
 //! as soon as any release deletes the state, and deleting them needs no fence.
 //!
 //! The write that drops a generation also puts a task, as for [expiry](super::expiry). Any node may run
-//! it, any number of times. These tasks have a kind of their own, because version 0.1.2 discards the
-//! expiry tasks that it does not know.
+//! it, any number of times. These tasks have a kind of their own.
 
 use std::mem::take;
 use std::time::Duration;
 
-use super::format::{self, GENERATIONS_KIND as KIND};
+use bytes::Bytes;
+
+use super::format::GENERATIONS_KIND as KIND;
 use super::journal::{Journal, bounded, indexed, millis, unix_millis};
 use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
@@ -45,14 +46,10 @@ pub(crate) fn deletion_task(entity: &EntityId, prefix: &[u8]) -> Record {
         "not the prefix of a generation"
     );
     let id = prefix.get(1..).unwrap_or_default();
-    // The `akt store check` of version 0.1.2 would report an empty value as damaged.
-    let Ok(data) = format::encode(&0_u64) else {
-        unreachable!("invariant: a number is smaller than a record");
-    };
     Record {
         entity: EntityId::new(KIND, entity.kind.as_bytes().to_vec()),
         name: RecordKind::GenerationCleanup.name(&[id, &entity.key]),
-        data,
+        data: Bytes::new(),
         due: Some(1),
     }
 }

@@ -170,9 +170,6 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Returns `true` if erasing the grains would leave a reply in this stored response readable.
     fn outlasts_erasure(&self, response: &[u8]) -> bool;
 
-    /// Returns `true` if all members can cope with a [removed](InspectableStore::remove_rows) row.
-    fn allows_row_removal(&self) -> bool;
-
     /// Stops keeping `entity` alive, because its start hook could store it again after a deletion.
     fn end_keep_alive<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Result<(), StoreError>>;
 

@@ -1,8 +1,8 @@
 //! The notes on an HTTP request's idempotency key: its second spelling, and a hash of the request.
 //!
-//! The HTTP keys `k1` and `"k1"` are the same, but version 0.1.2 stores the second with its quotes. So a
-//! quoted key stays as it is, and has the unquoted one as its alias. An entity reads and writes both.
-//! The alias is a [note](crate::wire::inspect) on the call's arguments, which 0.1.2 skips.
+//! The HTTP keys `k1` and `"k1"` are the same, but akt 0.1.2 stored the second with its quotes. So a
+//! quoted key stays as it is, and has the unquoted one as its alias. An entity looks up both, and stores
+//! the alias. The alias is a [note](crate::wire::inspect) on the call's arguments.
 
 use bytes::Bytes;
 

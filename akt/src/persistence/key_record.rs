@@ -1,7 +1,7 @@
 //! Idempotency keys, as they are stored.
 //!
-//! The record is the pair that version 0.1.1 reads: the key's number and the reply. The rest is in
-//! notes on the reply, which callers skip.
+//! The record is a pair of the key's number and the reply. The rest is in notes on the reply, which
+//! callers skip, and which the keys that akt 0.1.1 stored lack.
 
 use bytes::Bytes;
 
@@ -21,8 +21,7 @@ const CODECS: &str = "akt.codecs";
 const RETENTION: &str = "akt.retention";
 const HAS_MAX_AGE: &str = "akt.has_max_age";
 
-/// Carries the notes of a key without a reply: an empty variant that no reply type has. A node of
-/// version 0.1.1 passes it on, and the caller gets a decoding error instead of `ReplyNotSent`.
+/// Carries the notes of a key without a reply: an empty variant that no reply type has.
 const NO_REPLY: &[u8] = b"\x0d\0\0\0\0\x0c\0akt.no_reply\0\0\0\0";
 const NO_REPLY_VARIANT: &str = "akt.no_reply";
 
@@ -31,8 +30,8 @@ const NO_REPLY_VARIANT: &str = "akt.no_reply";
 pub(super) struct KeyRecord {
     /// Counts the entity's keyed calls, from 0.
     pub(super) number: u64,
-    /// When it begins to age, which is normally when it was handled. Version 0.1.1 records neither
-    /// this nor the arguments.
+    /// When it begins to age, which is normally when it was handled. A key that akt 0.1.1 stored
+    /// has neither this nor the arguments.
     pub(super) time: Option<u64>,
     pub(super) arguments: Option<Digest>,
     /// The entity's settings at that time.

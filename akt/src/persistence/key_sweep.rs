@@ -3,13 +3,14 @@
 //!
 //! The hosts of a kind read all of its keys several times per maximum age, so they also reach those of
 //! idle and deleted entities. Unlike an [expiry task](super::expiry), a sweep leaves no work in the store:
-//! after a rollback to a release without a maximum age, nothing more is deleted.
+//! after a rollback to a release that keeps keys `"forever"`, nothing more is deleted.
 //!
 //! An entity never compares a key with the maximum age, and honors it for as long as it is stored. So
 //! nodes with different settings agree on whether a call is a repeat.
 //!
-//! A key that was stored without a maximum age only begins to age when the sweeps begin. A deploy that
-//! introduces one therefore deletes nothing for that long, and can be rolled back meanwhile.
+//! A key that was stored without a maximum age, by a kind that kept keys `"forever"` or by akt 0.1, only
+//! begins to age when the sweeps begin. A deploy that introduces a maximum age therefore deletes nothing
+//! for that long, and can be rolled back meanwhile.
 //!
 //! A saga repeats a call for less than two days, and its key only begins to age after that. So no
 //! maximum age makes a saga's step take effect twice.
@@ -38,13 +39,11 @@ const MIN_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_PAUSE: Duration = Duration::from_hours(1);
 
 /// Returns the age at which a kind's keys are deleted, or `None` if they have no maximum age.
-pub(super) fn max_age(system: &ActorSystem, options: &DurableOptions) -> Option<Duration> {
-    let age = match options.idempotency_max_age {
-        Some(Duration::MAX) => return None,
-        Some(age) => age,
-        None if system.switches().expires_keys => IDEMPOTENCY_MAX_AGE,
-        None => return None,
-    };
+pub(super) fn max_age(options: &DurableOptions) -> Option<Duration> {
+    let age = options.idempotency_max_age.unwrap_or(IDEMPOTENCY_MAX_AGE);
+    if age == Duration::MAX {
+        return None;
+    }
     // The kind has promised to remember each key for this long.
     Some(age.max(options.idempotency_ttl.unwrap_or_default()))
 }
@@ -109,7 +108,7 @@ pub(crate) struct KeySweep {
 impl KeySweep {
     /// Returns `None` if the kind's keys have no maximum age.
     pub(crate) fn of(system: &ActorSystem, kind: &str, options: &DurableOptions) -> Option<Self> {
-        let max_age = max_age(system, options)?;
+        let max_age = max_age(options)?;
         let journal = Journal::of(system);
         Some(Self {
             system: system.clone(),

@@ -23,12 +23,15 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// call gets the stored reply.
     ///
     /// Keys have 1 to 256 bytes and are scoped to the entity and the handler. By default, an entity
-    /// remembers its last 1,024 keys and all that are younger than an hour. With
-    /// [`Defaults::V2`](crate::Defaults::V2), it keeps none for much longer than 30 days. The call is
-    /// serialized, so the target must be a grain or a `remote` actor.
+    /// remembers its last 1,024 keys and all that are younger than an hour, but none for much longer
+    /// than 30 days. The call is serialized, so the target must be a grain or a `remote` actor.
     ///
-    /// Reusing a key with other arguments fails with `Defaults::V2`, and is otherwise logged. See
-    /// [`KeyedCall::check_arguments`].
+    /// Reusing a key with other arguments fails with
+    /// [`StoreErrorKind::KeyReused`](super::StoreErrorKind::KeyReused). Arguments are compared by value. The order
+    /// of a list matters, unless it is behind a codec together with a hash map. That of a map or set does not. If a
+    /// deploy changed the types, or the fields of a `json` or `cbor` struct, akt compares the first eight integer,
+    /// boolean and string fields that both calls have. A `protobuf` value differs if a field with a non-default
+    /// value was added or changed.
     ///
     /// Keys that have left the window are deleted at about 1.5 times the TTL, or within about five minutes if the
     /// kind sets only a window. The others are deleted at 1 to about 1.2 times their maximum age.
@@ -47,7 +50,6 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
             actor: actor.clone(),
             key: Bytes::copy_from_slice(key.as_ref()),
             notes: KeyNotes::default(),
-            checks_arguments: false,
         };
         KeyedCall {
             target,
@@ -66,21 +68,6 @@ pub struct KeyedCall<P, T, E = std::convert::Infallible> {
 }
 
 impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, T, E> {
-    /// Fails the call with [`StoreErrorKind::KeyReused`](super::StoreErrorKind::KeyReused) if the
-    /// key was first used with other arguments, instead of returning that call's reply.
-    ///
-    /// `durable(check_arguments)` does this for all calls to a kind, and
-    /// [`Defaults::V2`](crate::Defaults::V2) does it for all kinds without `check_arguments = false`.
-    ///
-    /// Arguments are compared by value. The order of a list matters, unless it is behind a codec together with a
-    /// hash map. That of a map or set does not. If a deploy changed the types, or the fields of a `json` or `cbor`
-    /// struct, akt compares the first eight integer, boolean and string fields that both calls have. A `protobuf`
-    /// value differs if a field with a non-default value was added or changed.
-    pub fn check_arguments(mut self) -> Self {
-        self.target.checks_arguments = true;
-        self
-    }
-
     #[cfg(all(feature = "http", feature = "saga"))]
     pub(crate) fn with_notes(mut self, notes: KeyNotes) -> Self {
         self.target.notes = notes;
@@ -131,7 +118,6 @@ struct Keyed<P> {
     actor: ActorRef<P>,
     key: Bytes,
     notes: KeyNotes,
-    checks_arguments: bool,
 }
 
 impl<P: WireProtocol + Send> Keyed<P> {
@@ -165,7 +151,6 @@ impl<P: WireProtocol> Keyed<P> {
             method: call.method,
             key: self.key.clone(),
             body: key_alias::attach(&call.body, &self.notes),
-            checks_arguments: self.checks_arguments,
         };
         Ok(P::from_inbound(Box::new(
             envelope.into_call(call.sink.take()),

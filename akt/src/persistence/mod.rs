@@ -45,7 +45,6 @@ pub(crate) mod backfill;
 pub mod backup;
 mod batch;
 pub(crate) mod collections;
-mod committed_error;
 #[cfg(feature = "cluster")]
 pub mod data;
 pub(crate) mod digest;

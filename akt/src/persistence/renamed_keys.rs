@@ -75,8 +75,9 @@ pub(crate) async fn is_held(
 ) -> Result<bool, StoreError> {
     let mut ids = Vec::new();
     for entity in entities {
-        // Every release writes this name. Another key that shares it only makes the check stricter.
-        ids.push(retired_key::Location::of(&entity, name).shared);
+        // Another key with the same shared name only makes the check stricter.
+        let retired = retired_key::Location::of(&entity, name);
+        ids.extend([retired.own, retired.shared]);
         ids.push(RecordId {
             entity,
             name: name.clone(),

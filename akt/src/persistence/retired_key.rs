@@ -5,11 +5,11 @@
 //! nothing when they are due but delete themselves. Their data is the key's record, or nothing after
 //! an erasure.
 //!
-//! Version 0.1.3 names the task by a hash that two keys can share. A key is still stored under that
-//! *shared name*, for that version, and also under its *own name*, which adds an [`Identity`]. The shared
-//! name counts only if no own name extends it, which means that 0.1.3 wrote it.
+//! akt 0.1.3 stored a key under a hash that two keys can share, its *shared name*. A key is now stored
+//! under its *own name*, which adds an [`Identity`], and 0.1.4 and 0.1.5 stored it under both. So the
+//! shared name counts only if no own name extends it.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
@@ -69,7 +69,7 @@ impl Location {
 
 /// What must be kept of a key whose record is deleted.
 pub(super) struct RetiredKey {
-    location: Location,
+    id: RecordId,
     pub(super) data: Bytes,
     pub(super) due: u64,
 }
@@ -83,30 +83,21 @@ impl RetiredKey {
         let retention = key.as_ref().and_then(|key| key.retention);
         let ttl = retention.map_or(ttl, |retention| retention.ttl.max(ttl));
         Some(Self {
-            location: Location::of(&record.entity, &record.name),
+            id: Location::of(&record.entity, &record.name).own,
             data: key.map_or_else(Bytes::new, |_| record.data.clone()),
             due: now.saturating_add(ttl.max(millis(RETIRED_KEY_TTL))),
         })
     }
 }
 
-/// Returns the records that keep `keys`, with distinct names, as one write needs.
-pub(super) fn records(keys: Vec<RetiredKey>) -> Vec<Record> {
-    let mut names = HashSet::new();
-    let mut records = Vec::new();
-    for key in keys {
-        for RecordId { entity, name } in [key.location.shared, key.location.own] {
-            if names.insert(name.clone()) {
-                records.push(Record {
-                    entity,
-                    name,
-                    data: key.data.clone(),
-                    due: Some(key.due),
-                });
-            }
-        }
-    }
-    records
+/// Returns the records that keep `keys`.
+pub(super) fn records(keys: Vec<RetiredKey>) -> impl Iterator<Item = Record> {
+    keys.into_iter().map(|key| Record {
+        entity: key.id.entity,
+        name: key.id.name,
+        data: key.data,
+        due: Some(key.due),
+    })
 }
 
 pub(super) fn decode(data: &[u8]) -> Result<KeyRecord, String> {

@@ -18,7 +18,6 @@ use crate::base::limits::DURABLE_STATE_BYTES;
 use crate::base::panic::{catch, discard};
 use crate::base::text::Sanitized;
 use crate::persistence::collections::{fields_of, is_unloaded, mark_if_in_use, prefixes_in};
-use crate::persistence::committed_error::StateHash;
 use crate::persistence::event_reader::EventReader;
 use crate::persistence::format::rejected;
 use crate::persistence::journal::bounded;
@@ -44,7 +43,6 @@ const STALE: &str = "akt.stale.";
 pub(super) struct Carried {
     extras: Option<Box<Extras>>,
     origin: Origin,
-    pub(super) hash: StateHash,
 }
 
 /// What most states do not have.
@@ -62,12 +60,6 @@ struct Extras {
 }
 
 impl Carried {
-    /// Forgets the hash, because a map that was decoded again may have another order.
-    pub(super) fn restored(mut self) -> Self {
-        self.hash = StateHash::UNKNOWN;
-        self
-    }
-
     pub(super) fn add_unsent_index(&mut self, name: &'static str) {
         self.extras
             .get_or_insert_default()

@@ -1,8 +1,7 @@
 //! Reminders and durable sends, as they are stored.
 //!
-//! The record is the tuple that version 0.1.1 reads. What it may ignore is in notes on the
-//! arguments. What it must not ignore is behind a reserved method, for which it has no handler, so
-//! it postpones the call.
+//! The record is a tuple of the method, its arguments and the schedule. Optional facts are in notes on the
+//! arguments. A call whose reply goes somewhere is wrapped in a call of a reserved method.
 
 use bytes::Bytes;
 
@@ -22,11 +21,11 @@ const REQUEST: MethodId = MethodId::of("akt.durable.request");
 /// The method of a stored call that wraps another, together with its [`Callback`].
 const WITH_CALLBACK: MethodId = MethodId::of("akt.durable.with_callback");
 
-/// The method of a stored call that wraps another, which may be a wrapper too, to keep it from
-/// version 0.1.4. That version would skip an argument that it does not know.
+/// The method in which akt 0.1.5 wrapped some calls, to keep them from earlier releases. The wrapped call
+/// may be a wrapper too. This method is only read.
 const CHECKED: MethodId = MethodId::of("akt.durable.checked");
 
-/// The body of [`CHECKED`] is an argument list, so that version 0.1.4 can count its postponements in it.
+/// The body of [`CHECKED`] is an argument list. akt 0.1.4 may have added a note to it.
 static CHECKED_ARGUMENTS: Arguments = Arguments::new(&["method", "body"]);
 
 const SENT: &str = "akt.sent";
@@ -44,9 +43,7 @@ pub(crate) struct StoredCall {
     pub(crate) body: Bytes,
     pub(crate) repeat: Repeat,
     pub(crate) reply_to: ReplyTo,
-    /// Only a host that checks for unknown arguments may handle it.
-    pub(crate) needs_argument_check: bool,
-    /// The sender's clock when it made a durable send. Version 0.1.1 does not record it.
+    /// The sender's clock when it made a durable send. akt 0.1.1 did not store it.
     pub(crate) sent: Option<u64>,
     /// How often the call was postponed since it was last handled.
     pub(super) failures: u32,
@@ -153,7 +150,6 @@ impl StoredCall {
             body,
             repeat: Repeat::Never,
             reply_to: ReplyTo::Nobody,
-            needs_argument_check: false,
             sent: None,
             failures: 0,
             tick: None,
@@ -235,14 +231,6 @@ impl StoredCall {
                 method = WITH_CALLBACK;
             }
         }
-        if self.needs_argument_check {
-            let wrapped = (method.0, body);
-            let mut list = AlignedBuffer::new();
-            let encoded = wrapped.encode_named(Some(&CHECKED_ARGUMENTS), &mut list);
-            encoded.map_err(rejected)?;
-            body = list.into_bytes();
-            method = CHECKED;
-        }
         let record = match self.repeat {
             Repeat::Never => (method.0, body, None, None),
             Repeat::Every { millis } => (method.0, body, Some(millis), None),
@@ -278,15 +266,13 @@ impl StoredCall {
 
     pub(super) fn decode(stored: &[u8]) -> Result<Self, String> {
         let (method, body, millis, cron): (_, Bytes, _, _) = format::decode(stored)?;
-        let needs_argument_check = MethodId(method) == CHECKED;
-        let (method, body) = if needs_argument_check {
+        let (method, body) = if MethodId(method) == CHECKED {
             <(u32, Bytes)>::decode_named(&body, Some(&CHECKED_ARGUMENTS))
                 .map_err(|error| error.to_string())?
         } else {
             (method, body)
         };
         let mut call = Self::unwrap(MethodId(method), body)?;
-        call.needs_argument_check = needs_argument_check;
         call.repeat = match (cron, millis) {
             (Some((expression, zone)), _) => Repeat::Cron { expression, zone },
             (None, Some(millis)) => Repeat::Every { millis },

@@ -1,10 +1,7 @@
 //! Durable tasks as they are stored, and the reports that their attempts send to the owning grain.
 //!
-//! A task is a reminder with a reserved method. Version 0.1.2 has no handler for it, and so keeps and
-//! postpones it.
-//!
-//! Version 0.1.3 reads only the required fields of a task or a report, and drops the others when it
-//! rewrites a task. So a task must run correctly without them.
+//! A task is a reminder with a reserved method. One that akt 0.1.3 stored has only the required fields, so a
+//! task must run correctly without the others.
 
 use std::fmt;
 use std::time::Duration;
@@ -34,15 +31,20 @@ static TASK_FIELDS: Arguments = Arguments::new(&[
 ]);
 static TASK_REQUIRED: Arguments = Arguments::new(&["kind", "key", "attempt", "node", "input"]);
 static TASK_OPTIONAL: Arguments = Arguments::new(&["crashes", "error", "since"]);
-/// Version 0.1.4 ignores it, and drops it when it rewrites a task.
+/// A task that akt 0.1.4 stored has the other optional fields, but not this one.
 static TASK_PLACE: Arguments = Arguments::new(&["place"]);
 
 static REPORT_FIELDS: Arguments = Arguments::new(&[
-    "name", "key", "attempt", "node", "action", "method", "body", "variant", "delay",
+    "name",
+    "key",
+    "attempt",
+    "node",
+    "action",
+    "method",
+    "body",
+    "error_kind",
+    "delay",
 ]);
-static REPORT_REQUIRED: Arguments =
-    Arguments::new(&["name", "key", "attempt", "node", "action", "method", "body"]);
-static REPORT_OPTIONAL: Arguments = Arguments::new(&["variant", "delay"]);
 
 pub(super) fn record_name(name: &str) -> Result<Bytes, StoreError> {
     check_name("a task's name", name.as_bytes())?;
@@ -200,7 +202,7 @@ impl StoredTask {
             kind,
             key,
             attempt,
-            // Version 0.1.3 stores the empty node of an `Unclaim`.
+            // akt 0.1.3 stored the empty node of an `Unclaim`.
             node: node.filter(|node| !node.is_empty()),
             due: None,
             input,
@@ -319,55 +321,41 @@ impl Report {
     pub(crate) const OUTDATED: &'static [u8] = &[1];
 
     const CLAIM: u8 = 0;
-    const PROGRESS: u8 = 1;
-    const CHECKPOINT: u8 = 2;
-    const FINISH: u8 = 3;
-    const FAIL: u8 = 4;
-
-    /// The variants of `CLAIM`. To version 0.1.3 they are claims, whose attempt its next check finds missing.
-    const RELEASE: u8 = 1;
-    const UNCLAIM: u8 = 2;
-    /// The variant of `FINISH`.
-    const DELIVER: u8 = 1;
-    /// The variant of `CHECKPOINT`.
-    const REPEATED: u8 = 1;
-    /// The variant of `PROGRESS`.
-    const RESTART: u8 = 1;
+    const UNCLAIM: u8 = 1;
+    const RELEASE: u8 = 2;
+    const POSTPONE: u8 = 3;
+    const PROGRESS: u8 = 4;
+    const RESTART: u8 = 5;
+    const CHECKPOINT: u8 = 6;
+    const REPEATED_CHECKPOINT: u8 = 7;
+    const FINISH: u8 = 8;
+    const DELIVER: u8 = 9;
+    const FAIL: u8 = 10;
 
     pub(crate) fn encode(self) -> Bytes {
-        let variant = match &self.action {
-            // Version 0.1.4 ignores the delay, and runs the task again within seconds.
-            Action::Release | Action::Postpone(_) => Self::RELEASE,
-            Action::Checkpoint {
-                is_repeated: true, ..
-            } => Self::REPEATED,
-            Action::Unclaim => Self::UNCLAIM,
-            Action::Deliver { .. } => Self::DELIVER,
-            Action::Restart { .. } => Self::RESTART,
-            Action::Fail(failure) => failure.kind as u8,
-            _ => 0,
-        };
-        let delay = match &self.action {
-            Action::Fail(failure) => failure.retry_after.map(millis),
-            Action::Postpone(delay) => Some(millis(*delay)),
-            _ => None,
+        let (error_kind, delay) = match &self.action {
+            Action::Fail(failure) => (failure.kind as u8, failure.retry_after.map(millis)),
+            Action::Postpone(delay) => (0, Some(millis(*delay))),
+            _ => (0, None),
         };
         let (action, method, body) = match self.action {
-            Action::Claim | Action::Unclaim | Action::Release | Action::Postpone(_) => {
-                (Self::CLAIM, 0, Bytes::new())
-            }
-            Action::Progress { method, body } | Action::Restart { method, body } => {
-                (Self::PROGRESS, method.0, body)
+            Action::Claim => (Self::CLAIM, 0, Bytes::new()),
+            Action::Unclaim => (Self::UNCLAIM, 0, Bytes::new()),
+            Action::Release => (Self::RELEASE, 0, Bytes::new()),
+            Action::Postpone(_) => (Self::POSTPONE, 0, Bytes::new()),
+            Action::Progress { method, body } => (Self::PROGRESS, method.0, body),
+            Action::Restart { method, body } => (Self::RESTART, method.0, body),
+            Action::Checkpoint { input, is_repeated } if is_repeated => {
+                (Self::REPEATED_CHECKPOINT, 0, input)
             }
             Action::Checkpoint { input, .. } => (Self::CHECKPOINT, 0, input),
-            Action::Finish { method, body } | Action::Deliver { method, body } => {
-                (Self::FINISH, method.0, body)
-            }
+            Action::Finish { method, body } => (Self::FINISH, method.0, body),
+            Action::Deliver { method, body } => (Self::DELIVER, method.0, body),
             Action::Fail(failure) => (Self::FAIL, 0, Bytes::from(failure.message)),
         };
         let id = self.attempt;
         let fields = (
-            id.name, id.key, id.number, id.node, action, method, body, variant, delay,
+            id.name, id.key, id.number, id.node, action, method, body, error_kind, delay,
         );
         let Ok(encoded) = format::encode_record(&fields, Some(&REPORT_FIELDS)) else {
             unreachable!("invariant: the parts of a report are within their limits");
@@ -383,30 +371,31 @@ impl Report {
     }
 
     pub(super) fn decode(encoded: &[u8]) -> Option<Self> {
-        let (name, key, number, node, action, method, body): (_, _, _, _, u8, u32, Bytes) =
-            format::decode_fields(encoded, &REPORT_REQUIRED).ok()?;
-        let (variant, delay): (u8, Option<u64>) =
-            format::decode_fields(encoded, &REPORT_OPTIONAL).unwrap_or_default();
+        let (name, key, number, node, action, method, body, error_kind, delay) =
+            format::decode_fields::<(_, _, _, _, u8, u32, Bytes, u8, Option<u64>)>(
+                encoded,
+                &REPORT_FIELDS,
+            )
+            .ok()?;
         let method = MethodId(method);
+        let delay = delay.map(Duration::from_millis);
         let action = match action {
-            Self::CLAIM if variant == Self::RELEASE => match delay {
-                Some(delay) => Action::Postpone(Duration::from_millis(delay)),
-                None => Action::Release,
-            },
-            Self::CLAIM if variant == Self::UNCLAIM => Action::Unclaim,
             Self::CLAIM => Action::Claim,
-            Self::PROGRESS if variant == Self::RESTART => Action::Restart { method, body },
+            Self::UNCLAIM => Action::Unclaim,
+            Self::RELEASE => Action::Release,
+            Self::POSTPONE => Action::Postpone(delay?),
             Self::PROGRESS => Action::Progress { method, body },
-            Self::CHECKPOINT => Action::Checkpoint {
+            Self::RESTART => Action::Restart { method, body },
+            Self::CHECKPOINT | Self::REPEATED_CHECKPOINT => Action::Checkpoint {
                 input: body,
-                is_repeated: variant == Self::REPEATED,
+                is_repeated: action == Self::REPEATED_CHECKPOINT,
             },
-            Self::FINISH if variant == Self::DELIVER => Action::Deliver { method, body },
             Self::FINISH => Action::Finish { method, body },
+            Self::DELIVER => Action::Deliver { method, body },
             Self::FAIL => Action::Fail(Failure {
-                kind: TaskErrorKind::from_report(variant),
+                kind: TaskErrorKind::from_report(error_kind),
                 message: String::from_utf8_lossy(&body).into_owned(),
-                retry_after: delay.map(Duration::from_millis),
+                retry_after: delay,
             }),
             _ => return None,
         };

@@ -72,10 +72,8 @@ pub struct DurableOptions {
     /// Whether `idempotency_window` was given.
     pub has_idempotency_window: bool,
     pub idempotency_ttl: Option<Duration>,
-    /// `Duration::MAX` keeps keys forever. Here and below, `None` leaves the choice to the defaults.
+    /// `Duration::MAX` keeps keys forever, and `None` selects the default of 30 days.
     pub idempotency_max_age: Option<Duration>,
-    pub check_arguments: Option<bool>,
-    pub discards_on_error: Option<bool>,
     pub has_transient_fields: bool,
 }
 
@@ -95,8 +93,6 @@ impl DurableOptions {
         has_idempotency_window: false,
         idempotency_ttl: None,
         idempotency_max_age: None,
-        check_arguments: None,
-        discards_on_error: None,
         has_transient_fields: false,
     };
 }
@@ -109,7 +105,6 @@ pub const fn durability<A: Durable>() -> Option<Durability<A>> {
         describe: A::describe_stored,
         options: const { &A::OPTIONS },
         has_transient_fields: A::OPTIONS.has_transient_fields,
-        declares_discard: matches!(A::OPTIONS.discards_on_error, Some(true)),
         open: |actor, methods, previous| {
             Ok(Entity::new(
                 actor,

@@ -1,7 +1,7 @@
 //! Marks the writes of transactions that did not change an entity, so that its expiry ignores them.
 //!
 //! A grain that only reads is still written if it holds the transaction's key or sends a message. The
-//! write fences other attempts, and version 0.1.2 looks for the key only in a grain that has a row.
+//! write fences other attempts.
 
 use super::StoreError;
 use super::format;

@@ -17,10 +17,6 @@ use crate::persistence::journal::Journal;
 use crate::remote::{Remote, Request};
 use crate::wire::KindId;
 
-/// A node that sends notices lists this among its kinds. Version 0.1.4 sends none.
-pub(in crate::grain) const MARKER: KindId = KindId::of("akt.announces_events");
-
-/// It is CBOR, so its names must not change.
 #[derive(Serialize, Deserialize)]
 struct Notice {
     kinds: BTreeSet<String>,
@@ -92,9 +88,6 @@ pub(super) fn is_announced(service: &Service, kind: &str) -> bool {
     if coordinator.hosting.links.is_some() || !view.is_joined || view.is_withdrawn {
         return false;
     }
-    let layout = &view.layout;
-    let announcers: Vec<_> = layout.hosts_of(MARKER).collect();
-    let mut hosts = layout.hosts_of(KindId::of(kind)).peekable();
     // Without a host, the writers are durable actors, or belong to another cluster.
-    !layout.is_legacy() && hosts.peek().is_some() && hosts.all(|host| announcers.contains(&host))
+    view.layout.hosts_of(KindId::of(kind)).next().is_some()
 }

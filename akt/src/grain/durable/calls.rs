@@ -16,43 +16,16 @@ use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{Callback, Repeat, ReplyTo, StoredCall};
 use crate::persistence::{Durable, FailedCall};
-use crate::remote::indirect_arguments;
-use crate::system::{ActorSystem, SystemExt};
-use crate::wire::KindId;
-
-impl StoredCall {
-    /// Keeps the hosts of `kind` from handling this call of `P` without an argument that it sets.
-    pub(crate) fn guard_arguments<P: WireProtocol>(
-        mut self,
-        system: &ActorSystem,
-        kind: KindId,
-    ) -> Self {
-        indirect_arguments::declare(system, P::name(), P::methods, &mut self.body);
-        // This is not set for every call, because a rollback to version 0.1.4 would then stall them all.
-        self.needs_argument_check =
-            indirect_arguments::check_hosts(system, kind, &self.body).is_err();
-        self
-    }
-}
-
-/// Returns the call to store for a grain of this kind.
-fn stored<P: WireProtocol>(
-    system: &ActorSystem,
-    kind: &str,
-    message: P,
-) -> Result<StoredCall, StoreError> {
-    Ok(StoredCall::of(message)?.guard_arguments::<P>(system, KindId::of(kind)))
-}
+use crate::system::SystemExt;
 
 /// Returns the recipient of a durable send, and the call to store.
 fn addressed<P: WireProtocol, T, E>(
-    system: &ActorSystem,
     call: Call<'_, P, T, E>,
 ) -> Result<(EntityId, StoredCall), StoreError> {
     let (target, message) = call.into_parts();
     match (target.durable_kind(), target.address()) {
         (Some(kind), Some(Address::Grain { key, .. })) => {
-            Ok((EntityId::new(kind, key), stored(system, kind, message)?))
+            Ok((EntityId::new(kind, key), StoredCall::of(message)?))
         }
         _ if target.is_foreign_durable() || target.is_of_unknown_kind() => Err(rejected(format!(
             "`send_durable` cannot reach {}: its home is another datacenter with a store of its \
@@ -90,8 +63,7 @@ impl<A: Actor> Ctx<A> {
     where
         A: Durable,
     {
-        let system = self.system();
-        self.entity().send(addressed(&system, call));
+        self.entity().send(addressed(call));
     }
 
     /// Like [`send_durable`](Self::send_durable), but if the recipient returns `Err`, this grain gets
@@ -117,9 +89,8 @@ impl<A: Actor> Ctx<A> {
     {
         let entity = self.entity();
         let (_, on_error) = on_error(&self.this()).into_parts();
-        let system = self.system();
-        entity.send(addressed(&system, call).and_then(|(to, mut call)| {
-            let on_error = stored(&system, &entity.id.kind, on_error)?;
+        entity.send(addressed(call).and_then(|(to, mut call)| {
+            let on_error = StoredCall::of(on_error)?;
             call.reply_to = ReplyTo::Callback(Callback {
                 sender: entity.id.clone(),
                 method: on_error.method,
@@ -250,7 +221,7 @@ impl<G: Actor> ReminderSetup<'_, G> {
                 "reminder names that start with `akt.task/` are reserved for tasks",
             ))
         } else {
-            stored(&system, &entity.id.kind, message)
+            StoredCall::of(message)
         };
         set_reminder(&entity, self.name, call, schedule);
     }

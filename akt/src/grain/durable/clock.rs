@@ -230,9 +230,7 @@ fn apply(cluster: &Cluster, decision: Decision) {
 fn compared_nodes(cluster: &Cluster) -> Vec<SocketAddr> {
     let me = cluster.local_node().addr;
     let members = cluster.members();
-    let peers = members
-        .iter()
-        .filter(|member| member.is_at_least_0_1_3 && member.node.addr != me);
+    let peers = members.iter().filter(|member| member.node.addr != me);
     let mut nodes: Vec<_> = peers.map(|member| member.node.addr).chain([me]).collect();
     nodes.sort_by_key(|addr| (*addr < me, *addr));
     nodes

@@ -9,7 +9,7 @@ use crate::grain::service::Service;
 use crate::persistence::format;
 use crate::wire::{AlignedBuffer, EncodeError, KindId};
 
-#[cfg(any(feature = "encryption", feature = "saga"))]
+#[cfg(feature = "saga")]
 impl crate::grain::Grains {
     /// Returns the reply in the stored format.
     pub(crate) async fn ask_encoded(

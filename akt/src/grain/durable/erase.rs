@@ -6,7 +6,6 @@ use crate::grain::{Grain, Grains};
 use crate::persistence::Durable;
 use crate::persistence::data::DataError;
 use crate::persistence::encryption::Encryption;
-use crate::persistence::format::Envelope;
 use crate::persistence::journal::{Journal, bounded, unavailable};
 use crate::persistence::store::EntityId;
 use crate::wire::{KeyBytes, KindId};
@@ -58,26 +57,10 @@ impl Grains {
             .owner(KindId::of(&entity.kind), &entity.key)
             .map(|owner| owner.addr);
         drop(view);
-        let Some(owner) = owner.filter(|owner| unconfirmed.contains(owner)) else {
-            return Ok(());
-        };
-        if self
-            .cluster()
-            .members()
-            .iter()
-            .any(|member| member.node.addr == owner && !member.is_outdated)
-        {
-            return Err(SendFault::Unreachable(
-                "the grain's node has not confirmed the erasure".into(),
-            )
-            .into());
+        if owner.is_some_and(|owner| unconfirmed.contains(&owner)) {
+            let reason = "the grain's node has not confirmed the erasure";
+            return Err(SendFault::Unreachable(reason.into()).into());
         }
-        // Version 0.1.1 cannot stop a grain on request, so it is made to write.
-        let probe = Envelope::Probe.into_call(None);
-        let probed = self.ask_encoded(KindId::of(&entity.kind), &entity.key, probe);
-        match probed.await {
-            Err(AskFault::Store(error)) if error.kind() == StoreErrorKind::Superseded => Ok(()),
-            result => result.map(drop),
-        }
+        Ok(())
     }
 }

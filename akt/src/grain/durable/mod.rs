@@ -2,7 +2,7 @@
 //! hosts share a store.
 
 mod agreement;
-pub(super) mod announce;
+mod announce;
 mod calls;
 pub(crate) mod clock;
 pub(super) mod encoded;
@@ -203,10 +203,9 @@ async fn discard(service: &Service, entity: &EntityId) -> Vec<SocketAddr> {
     let Some(remote) = cluster.remote() else {
         return Vec::new();
     };
-    let request = Request::Stop {
+    let request = Request::Discard {
         kind,
         key: entity.key.to_vec(),
-        how: Request::DISCARD,
     };
     let request = request.encode();
     let mut replies = Vec::new();
@@ -338,14 +337,6 @@ impl DurableGrains for DurableService {
             );
         }
         false
-    }
-
-    fn allows_row_removal(&self) -> bool {
-        let members = self
-            .service
-            .upgrade()
-            .map(|service| service.coordinator().cluster.members());
-        members.is_some_and(|members| members.iter().all(|member| member.is_at_least_0_1_3))
     }
 
     fn end_keep_alive<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Result<(), StoreError>> {

@@ -55,9 +55,7 @@ impl SchemaCheck {
             if is_accepted {
                 tracing::warn!(kind = name, "the schema check is turned off for this kind");
             } else {
-                if kind.system.switches().refuses_orphaned_data {
-                    Box::pin(kind.check_for_orphans(&registered)).await?;
-                }
+                Box::pin(kind.check_for_orphans(&registered)).await?;
                 let other_hosts = super::hosts::others(&kind.system, name);
                 Box::pin(kind.check_schema(extent, other_hosts)).await?;
             }

@@ -70,7 +70,6 @@ pub(in crate::grain) fn marker(types: &dyn KindTypes) -> Option<KindId> {
         return None;
     }
     let names = dropped_fields(&types.schema());
-    // A host of version 0.1.4 erases without a command once all hosts announce `akt.drop_fields`.
     let text = format!("akt.erase_dropped\0{}\0{}", types.name(), names.join("\0"));
     (!names.is_empty()).then(|| KindId::of(&text))
 }
@@ -211,13 +210,10 @@ impl<'a> Pass<'a> {
         };
         let coordinator = self.service.coordinator();
         let is_cut_off = coordinator.view().is_withdrawn || coordinator.cluster.is_minority();
-        let has_legacy_host = coordinator.view().layout.is_legacy();
         let conflicts = super::hosts::conflicts(&self.kind.system);
         let reason = if is_cut_off {
             "this node is cut off from its cluster; erase through another node"
-        } else if has_legacy_host
-            || coordinator.announcers(KindId::of(name)) != coordinator.announcers(marker)
-        {
+        } else if coordinator.announcers(KindId::of(name)) != coordinator.announcers(marker) {
             "not all hosts of the kind have the same `drop_fields`; finish the deploy before you erase"
         } else if conflicts.iter().any(|it| it.kind == name) {
             "another cluster hosts the kind on this store, and may need the dropped fields"

@@ -11,7 +11,7 @@
 //! value   = 0 (null) | 1 i64 | 2 length:u32 text | 3 length:u32 bytes | 4 f64
 //! ```
 //!
-//! Numbers are little-endian. Only a file with `tables` has version 2, so that akt 0.1.2 reads the rest.
+//! Numbers are little-endian. The version is 2 if the file has `tables`, and otherwise 1.
 //!
 //! A checksum is the XXH3 of the frame's payload. Its seed is the previous checksum plus the frame's
 //! type, so a missing or misplaced frame is detected too.

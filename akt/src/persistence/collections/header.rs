@@ -9,7 +9,7 @@
 //! | `prefix` | The start of the names of its records, if it has any. An entry's ordered key follows it |
 //! | `len`, `next` | The number of entries, and the next position of a log |
 //! | `key_format` | Shows that the key type has changed |
-//! | `key_layout` | For a key with an enum, shows that its variants were renumbered. Version 0.1.3 omits it |
+//! | `key_layout` | For a key with an enum, shows that its variants were renumbered. A header of akt 0.1.3 lacks it |
 //! | `inline` | The changes that no step has taken, if there are any: initial or migrated entries |
 
 use bytes::Bytes;

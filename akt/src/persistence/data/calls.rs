@@ -64,7 +64,7 @@ pub struct WaitingCall {
     pub repeat: Option<String>,
     /// When the call is delivered next. It is `None` for a durable send that was never postponed.
     pub due: Option<SystemTime>,
-    /// When a durable send was made. akt 0.1.1 does not record it.
+    /// When a durable send was made. It is `None` for one that akt 0.1.1 stored.
     pub sent: Option<SystemTime>,
     /// How often the call was postponed since it was last handled.
     pub failures: u32,
@@ -78,7 +78,7 @@ impl WaitingCall {
     /// counts if its node has crashed twice in a row.
     #[must_use]
     pub fn is_failing(&self) -> bool {
-        // akt 0.1.1 postpones a send without counting the failure.
+        // akt 0.1.1 postponed a send without counting the failure.
         let is_postponed_send = self.reminder.is_none() && self.due.is_some();
         let is_suspect = self.summary.as_ref().is_some_and(|task| task.is_suspect);
         self.failures > 0 || is_suspect || self.error.is_some() || is_postponed_send

@@ -12,7 +12,7 @@ use super::{DataError, DataStream, Page, StoredEntity, paged, read};
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::generations::entry_store;
 use crate::persistence::store::{Record, RecordRange};
-use crate::wire::json::{Converter, hex};
+use crate::wire::json::Converter;
 
 /// An entry of a durable map or log.
 #[derive(Debug, Clone, PartialEq)]
@@ -102,7 +102,7 @@ fn views(collection: &StoredCollection, entries: &[Record]) -> Vec<EntryView> {
         let current = (collection.types.reencode)(&entry.data);
         let key = (collection.types.key_text)(encoded_key(entry));
         EntryView {
-            key: key.unwrap_or_else(|| hex(encoded_key(entry))),
+            key: key.unwrap_or_else(|| hex::encode(encoded_key(entry))),
             value: to_json(&converter, current.as_ref().unwrap_or(&entry.data)),
         }
     };

@@ -1,6 +1,6 @@
 //! Purges the entities of a kind that were not written for a configured time.
 //!
-//! A row has no write time, and nodes of earlier releases would not update one. So a sweep notes each
+//! A row has no write time. So a sweep notes each
 //! entity's sequence and when it first saw it, in a record of an entity of the kind [`KIND`]. That
 //! entity's state is the position of the sweep, so any host can continue it.
 //!
@@ -240,17 +240,11 @@ impl StoredKind {
         // The clock is read after the rows, so no note is older than the write that it describes.
         let now = self.now();
         let expiry = self.types.expiry();
-        let allows_removal = self
-            .journal
-            .grains
-            .get()
-            .is_some_and(|grains| grains.allows_row_removal());
         let mut expired = Vec::new();
         for row in rows {
             let name = note_name(&row.key);
             let stored = notes.get(&name);
-            let is_removable = allows_removal
-                && is_empty(&row)
+            let is_removable = is_empty(&row)
                 && row.epoch < ERASED_EPOCH
                 && (row.last_event == 0 || expiry.restarts_event_numbers);
             if is_removable {

@@ -86,7 +86,7 @@ impl StoredEntity {
     /// The sender of a waiting `send_durable_or` or saga step is told that its call failed.
     ///
     /// An event that a projection has yet to read is deleted once it has. A grain with more than
-    /// [`PURGE_RECORDS`] records takes several writes; repeat the call if it fails.
+    /// 16,384 records takes several writes; repeat the call if it fails.
     ///
     /// If the grain is kept alive, that is turned off first, and stays off if the purge then fails.
     ///

@@ -50,19 +50,14 @@ impl MasterKey {
     /// # Errors
     /// Fails on any other text, apart from surrounding whitespace.
     pub fn from_hex(text: &str) -> Result<Self, StoreError> {
-        let half = |digits| u128::from_str_radix(digits, 16).ok().map(u128::to_be_bytes);
-        let parse = || {
-            let text = text.trim();
-            let is_valid = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-            let (high, low) = text.split_at_checked(32).filter(|_| is_valid)?;
-            [half(high)?, half(low)?].concat().try_into().ok()
-        };
-        parse().map(Self::new).ok_or_else(|| {
+        let mut bytes = [0; 32];
+        hex::decode_to_slice(text.trim(), &mut bytes).map_err(|_| {
             StoreError::new(
                 StoreErrorKind::Config,
                 "a master key must have 64 hexadecimal digits; create one with `openssl rand -hex 32`",
             )
-        })
+        })?;
+        Ok(Self::new(bytes))
     }
 
     pub(super) fn wrap(&self, entity: &EntityId, key: &DataKey) -> Result<Bytes, StoreError> {

@@ -149,7 +149,7 @@ impl Env {
             id: &self.id,
             options: self.options,
             is_indexed: self.journal.is_indexed(),
-            expires_keys: key_sweep::max_age(&self.system, self.options).is_some(),
+            expires_keys: key_sweep::max_age(self.options).is_some(),
             now: self.now(),
         }
     }

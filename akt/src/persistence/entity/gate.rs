@@ -18,7 +18,7 @@ use super::proto::Encoded;
 use super::transaction::Part;
 use super::{Entity, calls};
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::durable::output::{ClaimOutcome, HeldReply, OpenReply, Output};
+use crate::actor::durable::output::{HeldReply, OpenReply, Output};
 use crate::actor::durable::{
     Access, Decision, Fact, Gate, OutputGate, Recovered, Status, StepInfo, StepNumber, Transient,
     Undoable, Undone, Until, Visit,
@@ -28,7 +28,6 @@ use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::committed_error;
 
 impl Gate for Entity {
     fn load(
@@ -181,11 +180,11 @@ impl Gate for Entity {
             && let Some(undo) = undo
             && let Some(needed) = self.codec().needs_new_instance(undo)
         {
-            // A kind that has not asked for discards need not have a hook. Most of its errors come
-            // before any change, and must not cost it its children and transient fields.
-            if undo.discard == Discard::None || self.options.discards_on_error.is_some() {
+            if undo.discard == Discard::None {
                 return needed;
             }
+            // Most errors come before any change, and must not cost a kind without an abort hook its
+            // children and transient fields.
             let saved = undo.fields_if_nothing_else_changed();
             drop(core);
             if transient == Transient::RebuildIfUndone
@@ -194,7 +193,7 @@ impl Gate for Entity {
                 self.core().finish_undo(Undone::Unchanged);
                 return Undone::Unchanged;
             }
-            committed_error::report_rebuild(&self.actor);
+            report_rebuild(self);
             return needed;
         }
         let undo = core.take_undo();
@@ -219,7 +218,6 @@ impl OutputGate for Entity {
                 self.core().allow_discard();
             }
             Fact::HandlerError => self.core().note_handler_error(),
-            Fact::FailedHandler(method) => self.core().note_failed_handler(method),
             Fact::DeferredStoredCall => self.core().note_deferred(),
             Fact::LeftQueue => self.core().waits().turn.abandon(),
             Fact::RefusedLastCall => self.core().waits().turn.end(),
@@ -242,26 +240,19 @@ impl OutputGate for Entity {
     }
 
     fn open_reply(&self) -> Option<HeldReply> {
-        let mut claim = ClaimOutcome::default();
-        // A kind with neither needs no lock.
-        if self.discards_on_error() || self.options.has_unique_index() {
-            let mut core = self.core();
-            if core.is_from_envelope() {
-                return None;
-            }
-            claim = core.claim_outcome(self.options);
+        let mut core = self.core();
+        if core.is_from_envelope() {
+            return None;
         }
+        let claim = core.claim_outcome(self.options);
+        drop(core);
+
         let open = self.actor.base().owner().map(OpenReply::new);
         Some(HeldReply { claim, open })
     }
 
-    fn discards_on_error(&self) -> bool {
-        let declared = self.options.discards_on_error;
-        declared.unwrap_or_else(|| self.system.switches().discards_on_error)
-    }
-
     fn allow_discard(&self) -> bool {
-        self.discards_on_error() && self.core().allow_discard()
+        self.core().allow_discard()
     }
 
     fn check_wait(&self) -> Result<(), AskFault> {
@@ -274,6 +265,18 @@ impl OutputGate for Entity {
 
     fn is_released(&self, step: StepNumber) -> bool {
         self.core().is_released(step)
+    }
+}
+
+/// Warns once for each kind that undoing a handler's `Err` takes a new instance of the actor.
+fn report_rebuild(entity: &Entity) {
+    let kind = entity.actor.type_name();
+    if entity.system.is_first_warning("rebuild after error", kind) {
+        tracing::warn!(
+            kind,
+            "a handler made changes and returned `Err`, so its actor is rebuilt to undo them, which stops \
+             its children; validate first, or add an `#[on(abort)]` hook that repairs the transient fields"
+        );
     }
 }
 

@@ -82,7 +82,7 @@ enum Scan {
 pub(crate) enum RunningSchema {
     /// Its [fingerprint](StoredKind::schema_fingerprint).
     Known(u64),
-    /// The node has version 0.1.4 or earlier, and may have the newest schema.
+    /// The list of hosts names none, as in an entry that akt 0.1.4 or earlier left. It may be the newest one.
     Unknown,
 }
 

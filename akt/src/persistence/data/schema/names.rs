@@ -167,7 +167,7 @@ impl FieldNames {
         Some(format!("{}::{}", found.owner, found.name))
     }
 
-    /// Returns the fields without versions and former names, as version 0.1.3 records them.
+    /// Returns the fields without versions and former names, as they are in the `fields` of a schema record.
     pub(super) fn plain(&self) -> Self {
         let fields = self.fields().into_iter().filter(|it| !it.name.is_empty());
         let entries = fields.map(|Field { owner, name, .. }| {

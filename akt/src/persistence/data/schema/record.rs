@@ -19,7 +19,7 @@ const HISTORY: usize = 64;
 /// How many schemas a record remembers with their fields. A host with an older one counts as the newest.
 const RELEASES: usize = 8;
 
-/// Version 0.1.3 has the first three, and 0.1.4 five. Each drops the others when it records a schema.
+/// A record of version 0.1.3 has only the first three, and one of 0.1.4 the first five.
 static FIELDS: Arguments = Arguments::new(&[
     "key",
     "fields",

@@ -20,7 +20,6 @@ use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 pub(super) fn admit_keyed(
     entity: &Entity,
     text: Bytes,
-    checks_arguments: bool,
     mut call: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
@@ -48,7 +47,7 @@ pub(super) fn admit_keyed(
     if let (Some(earlier), Some(arguments)) = (&earlier, &arguments)
         && let Some(first) = &earlier.record.arguments
         && first.differs(arguments, has_stable_order)
-        && let Err(error) = key_reused(entity, &key, checks_arguments)
+        && let Err(error) = key_reused(entity, &key)
     {
         return refuse_keyed(entity, call, error);
     }
@@ -108,18 +107,15 @@ fn refuse_keyed(entity: &Entity, call: InboundCall, error: StoreError) {
     call.refuse(AskFault::Store(error));
 }
 
-/// Reports that a key came with other arguments. Fails if the call, the kind or the defaults ask for that.
-fn key_reused(entity: &Entity, key: &Key, checks_arguments: bool) -> Result<(), StoreError> {
+/// Reports that a key came with other arguments. Fails unless the key is that of a saga's step.
+fn key_reused(entity: &Entity, key: &Key) -> Result<(), StoreError> {
     let method = key.handler.name;
     entity
         .system
         .count(Measure::KEY_REUSE, entity.actor.type_name(), 1);
     // A saga repeats a call to learn its outcome, with the arguments that its current code computes.
     // After a refusal, it could not tell whether the call has taken effect.
-    let is_checked_by_default = entity.system.switches().checks_key_arguments
-        && !key.text.starts_with(SAGA_KEY_PREFIX.as_bytes());
-    let declared = entity.options.check_arguments;
-    if checks_arguments || declared.unwrap_or(is_checked_by_default) {
+    if !key.text.starts_with(SAGA_KEY_PREFIX.as_bytes()) {
         let detail = format!("`{method}` has already handled this key");
         return Err(entity.named(&StoreError::new(StoreErrorKind::KeyReused, detail)));
     }

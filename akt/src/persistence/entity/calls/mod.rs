@@ -13,8 +13,8 @@ use self::tasks::admit_report;
 use super::Entity;
 use super::proto::{DueToken, ReplyStep};
 use super::transaction::join::admit_transaction;
+use crate::actor::durable::StepNumber;
 use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
-use crate::actor::durable::{OutputGate, StepNumber};
 use crate::actor::remoting::transport::SAVE;
 use crate::actor::{AskFault, InboundCall, ReplySink, Ticket};
 use crate::persistence::format::{Envelope, MALFORMED_ENVELOPE, named_call};
@@ -72,7 +72,6 @@ pub(super) fn peek(entity: &Entity, envelope: &InboundCall) -> Option<InboundCal
         }
         Envelope::Task(report) => core.peek_report(&report),
         Envelope::Wake { .. }
-        | Envelope::Probe
         | Envelope::Save
         | Envelope::EraseDropped { .. }
         | Envelope::Load { .. } => None,
@@ -93,21 +92,14 @@ pub(super) fn open(
     mut envelope: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
-    if entity.discards_on_error() {
-        entity.core().note_envelope();
-    }
+    entity.core().note_envelope();
     match Envelope::decode(&envelope) {
         _ if envelope.is_late() => return envelope.drop_late(),
         _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
         None => return envelope.refuse(AskFault::Decode(MALFORMED_ENVELOPE.into())),
-        Some(Envelope::Keyed {
-            method,
-            key,
-            body,
-            checks_arguments,
-        }) => {
+        Some(Envelope::Keyed { method, key, body }) => {
             let call = named_call(method, body, envelope.sink.take()).with_origin_of(&envelope);
-            admit_keyed(entity, key, checks_arguments, call, decode);
+            admit_keyed(entity, key, call, decode);
         }
         Some(Envelope::Due { activation, token }) => {
             admit_due(entity, DueToken { activation, token }, decode)
@@ -122,7 +114,7 @@ pub(super) fn open(
             entity.carried.lock().request_erasure(from);
             return probe(entity, envelope.sink.take());
         }
-        Some(Envelope::Probe | Envelope::Save) => return probe(entity, envelope.sink.take()),
+        Some(Envelope::Save) => return probe(entity, envelope.sink.take()),
     }
     if let Some(sink) = envelope.sink.take() {
         sink.reply(&mut |_| Ok(()));

@@ -60,9 +60,7 @@ async fn check_for_lost_data(
     };
     entity.journal.note_load(&entity.system, row, began).await;
     if stored.sequence == 0 && entity.actor.base().owner().is_none() {
-        if entity.system.switches().refuses_orphaned_data {
-            Box::pin(entity.journal.check_for_orphan(&entity.id)).await?;
-        }
+        Box::pin(entity.journal.check_for_orphan(&entity.id)).await?;
         entity.journal.check_for_rename(&entity.system, &entity.id);
     }
     Ok(())

@@ -17,7 +17,6 @@ use crate::actor::durable::Access;
 use crate::actor::meter::Measure;
 use crate::actor::{StoreError, StoredState};
 use crate::base::text::Sanitized;
-use crate::persistence::committed_error::{self, StateHash};
 use crate::persistence::format;
 use crate::persistence::format::rejected;
 use crate::persistence::snapshot::{Carried, Snapshots};
@@ -52,9 +51,6 @@ impl FieldCodec<'_> {
         }
         if self.env.options.has_events || access != Access::Write {
             baseline.encoded = format::encode_state(fields).ok();
-        } else if self.carried.lock().hash == StateHash::UNKNOWN {
-            let hash = StateHash::of_fields(fields);
-            self.carried.lock().hash = hash;
         }
         baseline
     }
@@ -88,23 +84,8 @@ impl FieldCodec<'_> {
         if !draft.events.is_empty() {
             draft.baseline.indexed = self.indexed_values(fields, draft.counts.last);
         }
-        // A kind with `discard_on_error = false` has declared that it means this.
-        if let Some(method) = draft.failed_handler
-            && self.env.options.discards_on_error.is_none()
-        {
-            let hash = self.carried.lock().hash;
-            if !draft.events.is_empty()
-                || draft.deleted_after.is_some()
-                || (!self.env.options.has_events
-                    && draft.access == Access::Write
-                    && hash.differs_from(fields))
-            {
-                committed_error::report(&self.env.actor, method);
-            }
-        }
         self.stage_entries(fields, &draft, &mut encoded)?;
         if let Some(snapshot) = self.fold(fields, &draft, &mut encoded)? {
-            self.carried.lock().hash = StateHash::of(snapshot.state.as_ref());
             let changes = &mut encoded.changes;
             let mut snapshot = self.snapshots().complete(snapshot)?;
             // With `durable(changes)`, each saved state is also appended as an event.

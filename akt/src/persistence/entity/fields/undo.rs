@@ -104,7 +104,7 @@ impl FieldCodec<'_> {
             .fields
             .ok_or_else(|| rejected("the state cannot be encoded"))?;
         format::load_state(fields, &saved.encoded).map_err(rejected)?;
-        *self.carried.lock() = undo.carried.restored();
+        *self.carried.lock() = undo.carried;
         Ok(Undone::InPlace)
     }
 }

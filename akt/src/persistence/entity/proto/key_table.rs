@@ -130,8 +130,8 @@ impl Counter {
         (self.count > 0).then(|| [&[SUMMARY_VERSION], numbers.as_flattened()].concat().into())
     }
 
-    /// Returns `None` unless the summary is from the entity's last write. An earlier release adds
-    /// keys without updating it.
+    /// Returns `None` unless the summary is from the entity's last write. Releases of akt that kept no
+    /// summary have added keys without updating it.
     fn from_summary(mut summary: Bytes, sequence: Sequence) -> Option<Self> {
         let is_current = summary.try_get_u8().ok()? == SUMMARY_VERSION
             && summary.try_get_u64().ok()? == sequence.get();

@@ -33,7 +33,7 @@ pub(crate) struct Key {
     pub(crate) text: Bytes,
     /// The name of its record under the handler's current ID.
     pub(crate) name: Bytes,
-    /// [Another spelling](key_alias), which has its own record.
+    /// [Another spelling](key_alias), under which a new key is stored.
     pub(super) alias: Option<Box<Self>>,
 }
 
@@ -103,9 +103,7 @@ impl Core {
     /// Returns the key of the call in an envelope.
     pub(crate) fn key_in(&mut self, methods: &MethodTable, envelope: &Envelope) -> Option<Key> {
         match envelope {
-            Envelope::Keyed {
-                method, key, body, ..
-            } => Some(
+            Envelope::Keyed { method, key, body } => Some(
                 self.key(methods, *method, key.clone())?
                     .with_alias_from(body),
             ),
@@ -182,14 +180,14 @@ impl Core {
     pub(crate) fn add_key(
         &mut self,
         cx: &Context<'_>,
-        mut key: Key,
+        key: Key,
         arguments: Option<Digest>,
         reply: Option<Bytes>,
     ) {
-        // The counter advances when the step ends, so both spellings take one place in the window.
-        if let Some(alias) = key.alias.take() {
-            self.add_key(cx, *alias, arguments.clone(), reply.clone());
-        }
+        let key = match key.alias {
+            Some(alias) => *alias,
+            None => key,
+        };
         let now = cx.now;
         let retention = Retention::of(cx.options);
         let mut counter = self.keys.counter().unwrap_or_default();

@@ -28,7 +28,6 @@ use crate::persistence::store::Record;
 pub(super) struct Step {
     pub(super) origin: StepOrigin,
     prospect: Prospect,
-    failed_handler: Option<&'static str>,
     pub(super) changes: Changes,
     /// If its handler's error may discard the step, what it then commits: the idempotency key, the
     /// deletion or next tick of its record, and its response or failure.
@@ -72,7 +71,7 @@ enum Prospect {
     Discard,
     /// It is rolled back, with the changes of its call.
     Fail(StoreError),
-    /// The same, and its handler cannot continue.
+    /// A collection could not be read, so the handler is dropped and the step is rolled back.
     FailRead(StoreError),
 }
 
@@ -120,8 +119,6 @@ pub(crate) struct Draft {
     pub(crate) baseline: Baseline,
     pub(crate) needs_undo: Option<ChangedBy>,
     pub(crate) can_be_undone: bool,
-    /// Its handler, if that has returned `Err` without `commit_on_error`.
-    pub(crate) failed_handler: Option<&'static str>,
 }
 
 /// What the fields add to a [`Draft`].
@@ -149,7 +146,6 @@ impl Step {
         let Self {
             origin: StepOrigin::Plain,
             prospect: Prospect::Commit,
-            failed_handler: None,
             changes,
             call_changes: None,
             deleted_after: None,
@@ -277,10 +273,6 @@ impl Core {
         }
     }
 
-    pub(crate) fn note_failed_handler(&mut self, method: &'static str) {
-        self.step.failed_handler = self.step.transaction().is_none().then_some(method);
-    }
-
     /// Returns what the reply to the running step's call must check before it is sent.
     pub(crate) fn claim_outcome(&mut self, options: &DurableOptions) -> ClaimOutcome {
         if options.has_unique_index() {
@@ -365,7 +357,6 @@ impl Core {
     pub(crate) fn draft(&self, access: Access) -> Draft {
         let step = &self.step;
         Draft {
-            failed_handler: self.step.failed_handler,
             number: self.current(),
             access,
             events: step.changes.events().into(),

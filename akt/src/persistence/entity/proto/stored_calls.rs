@@ -204,7 +204,6 @@ impl Core {
         }
 
         stashed.cause = original.cause;
-        stashed.needs_argument_check = original.needs_argument_check;
         if has_reply {
             stashed.reply_to = original.reply_to;
         }

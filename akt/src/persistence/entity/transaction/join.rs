@@ -37,8 +37,8 @@ fn owner_of(envelope: &InboundCall) -> Option<Digest> {
     let user = caller.user().map(str::to_owned);
     let datacenter = caller.datacenter().map(str::to_owned);
     let names = note(&(user, datacenter, caller.certificate_names().to_vec()));
-    // A user could choose a name with another's digest. Releases before 0.1.4 keep the hash of
-    // `ordered`, and do not compare it.
+    // A user could choose a name with another's digest. So `ordered` adds a collision-resistant hash,
+    // which a key that was stored before akt 0.1.4 lacks.
     let Identity(identity) = Identity::of(&[&names]);
     let canonical = Canonical {
         unordered: names,

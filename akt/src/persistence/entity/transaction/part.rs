@@ -35,10 +35,6 @@ impl Part {
         is_error(&self.reply)
     }
 
-    pub(crate) fn has_claims(&self) -> bool {
-        self.has_claims
-    }
-
     pub(crate) fn has_key(&self) -> bool {
         self.key.is_some()
     }
