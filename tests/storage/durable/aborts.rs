@@ -360,7 +360,7 @@ async fn everything_that_the_handler_staged_is_discarded() {
     room.schedule("first".into()).await.unwrap();
     let stream = room.listen().await.unwrap();
     let reading = tokio::spawn(async { { stream }.next().await });
-    let reply = room.wait().into_future();
+    let reply = room.wait().timeout(HOUR).into_future();
     declined(&node, (room.disturb(), decliner.decline())).await;
     pass(60).await;
     room.unstash().await.unwrap();
@@ -441,7 +441,8 @@ async fn stale_grain_does_not_end_the_other_activations() {
     let [room, stale] = [0, 1].map(|key| node.grain::<Room>(key));
     room.freeze().await.unwrap();
     stale.add(1).await.unwrap();
-    let other = hosting(store, &Latch::default()).start().await.unwrap();
+    let other = hosting(store, &Latch::default()).exclusive_store(false);
+    let other = other.start().await.unwrap();
     other.grain::<Room>(1).add(1).await.unwrap();
     let error = node
         .transaction((room.add(1), stale.add(1)))
@@ -578,7 +579,8 @@ async fn failed_rebuild_passes_the_mailbox_on() {
     let (store, node) = alone().await;
     let [account, empty] = ["a", "b"].map(|key| node.grain::<Account>(key.into()));
     account.emit(vec![Change::Deposited(4)]).await.unwrap();
-    let other = hosting(store, &Latch::default()).start().await.unwrap();
+    let other = hosting(store, &Latch::default()).exclusive_store(false);
+    let other = other.start().await.unwrap();
     other
         .grain::<Account>("a".into())
         .emit(vec![Change::Deposited(5)])

@@ -1,7 +1,7 @@
 //! Durable grains on several nodes of one process, over QUIC.
 
 use akt::node::NodeError;
-use akt_tests::support::Warnings;
+use akt_tests::support::{Warnings, until};
 
 use crate::durable::fixtures::*;
 
@@ -37,7 +37,7 @@ async fn keys_sends_and_errors_cross_nodes() {
     let second = join(&store, Some(&first)).await.unwrap();
     for list in lists(&first) {
         assert_eq!(list.push(1).idempotency_key("k").await, Ok(1));
-        let reused = list.push(2).idempotency_key("k").check_arguments();
+        let reused = list.push(2).idempotency_key("k");
         assert_eq!(kind(reused.await), KeyReused);
         store.inject(Fault::Full);
         assert_eq!(kind(list.push(2).await), Unavailable);
@@ -68,40 +68,43 @@ async fn node_with_another_store_does_not_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn grain_service_with_another_store_stops_hosting() {
-    let first = join(&MemoryStore::new(), None).await.unwrap();
+async fn node_that_finds_another_store_after_its_start_stops_hosting() {
+    let member = |store: &MemoryStore| {
+        let node = builder(store.clone()).listen("127.0.0.1:0");
+        node.identity(identity())
+    };
+    // This node hosts no durable kind, so it has no store to compare.
+    let seed = member(&MemoryStore::new()).start().await.unwrap();
+    let address = seed.cluster().local_node().addr;
+
+    // A start records the schemas after it has compared the stores. This one then waits for its store.
     let wrong = MemoryStore::new();
-    for list in lists(&first) {
-        list.push(1).await.unwrap();
-    }
-    let system = ActorSystem::builder("durable")
-        .store(wrong.clone())
-        .start()
-        .unwrap();
-    let remote = Remote::builder()
-        .bind("127.0.0.1:0")
-        .cluster_id("durable")
-        .identity(identity())
-        .start(&system)
-        .await
-        .unwrap();
-    let cluster = Cluster::builder()
-        .seeds([first.cluster().local_node().addr])
-        .start(&remote)
-        .await
-        .unwrap();
-    Grains::builder(&cluster)
-        .register::<List>()
-        .start()
-        .unwrap()
-        .ready()
+    wrong.inject(Fault::SlowCommits(secs(1)));
+    let starting = member(&wrong).seeds([address]).grain::<List>().start();
+    let serving = async {
+        until("the schemas are recorded", || {
+            wrong.commits() >= SCHEMA_COMMIT
+        })
         .await;
+        wrong.inject(Fault::Stalled);
+        let first = join(&MemoryStore::new(), Some(&seed)).await.unwrap();
+        for list in lists(&first) {
+            list.push(1).await.unwrap();
+        }
+        wrong.heal();
+        first
+    };
+    let (late, first) = tokio::join!(starting, serving);
+    let late = late.unwrap();
+
     for list in lists(&first) {
         let result = list.push(2).await;
         assert!(result == Ok(2) || kind(result) == Config);
         assert_eq!(filled(&list, 1).await[0], 1);
     }
-    assert_eq!(wrong.commits(), 0);
+    until("it has no grains", || late.grains().count() == 0).await;
+    let kinds = wrong.inspectable().unwrap().kinds().await.unwrap();
+    assert!(!kinds.contains(&"List".to_owned()), "{kinds:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

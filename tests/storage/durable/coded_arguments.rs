@@ -35,7 +35,8 @@ struct ProtobufOrder {
     prices: HashMap<u64, u64>,
 }
 
-#[grain(key = String, name = "Shop", durable(check_arguments))]
+// The golden records lack the note that a maximum age adds.
+#[grain(key = String, name = "Shop", durable(idempotency_max_age = "forever"))]
 #[derive(Default)]
 struct Shop {
     items: Vec<u64>,
@@ -168,7 +169,7 @@ macro_rules! release {
                 Invoice { amount, lines, ..Invoice::default() }
             }
 
-            #[grain(key = String, name = "Ledger", durable(check_arguments))]
+            #[grain(key = String, name = "Ledger", durable)]
             #[derive(Default)]
             pub struct Ledger(u64);
 

@@ -275,7 +275,7 @@ async fn record_count(store: &MemoryStore) -> usize {
     entry_records(store, "Hall").await.len()
 }
 
-/// Releases up to 0.1.2 refuse any version but 1.
+/// Returns the version byte of the state, which is 2 while a collection is in use.
 async fn format_version(store: &MemoryStore) -> u8 {
     let mut rows = store.activate(vec![entity("Hall", "a")]).await.unwrap();
     rows.remove(0).snapshot.state.unwrap()[0]

@@ -107,7 +107,7 @@ macro_rules! handle {
 }
 
 async fn open(store: &MemoryStore) -> (Node, BoardRef) {
-    let node = builder(store.clone())
+    let node = overlapping(store.clone())
         .grain::<Board>()
         .start()
         .await

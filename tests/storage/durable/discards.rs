@@ -1,4 +1,4 @@
-//! With `discard_on_error`, an `Err` undoes its handler, and its call still counts as handled.
+//! An `Err` undoes its handler, and its call still counts as handled.
 
 use akt::grain::live::{Broadcast, Broadcasts, Received};
 use akt::grain::{Finished, Task, TaskContext};
@@ -7,7 +7,7 @@ use akt::saga::{Saga, SagaCtx, SagaError};
 
 use crate::durable::fixtures::*;
 
-#[grain(key = u64, name = "discards.Shelf", durable(discard_on_error))]
+#[grain(key = u64, name = "discards.Shelf", durable)]
 #[derive(Default)]
 struct Shelf {
     items: DurableLog<u64>,
@@ -77,7 +77,7 @@ impl Shelf {
     }
 }
 
-#[grain(key = u64, name = "discards.Sum", durable(events = u64, discard_on_error))]
+#[grain(key = u64, name = "discards.Sum", durable(events = u64))]
 #[derive(Default)]
 struct Sum {
     total: u64,
@@ -114,7 +114,7 @@ impl Saga for Stock {
 }
 
 async fn host(store: &MemoryStore) -> Node {
-    let builder = builder(store.clone()).grain::<Shelf>().grain::<Sum>();
+    let builder = overlapping(store.clone()).grain::<Shelf>().grain::<Sum>();
     builder.saga::<Stock>().start().await.unwrap()
 }
 
@@ -215,7 +215,7 @@ async fn error_still_aborts_a_transaction() {
     assert!(shelf.items().await.unwrap().is_empty());
 }
 
-#[grain(key = u64, name = "discards.Sign", durable(discard_on_error))]
+#[grain(key = u64, name = "discards.Sign", durable)]
 #[derive(Default)]
 struct Sign {
     #[index(unique)]

@@ -70,7 +70,8 @@ impl Wallet {
         ctx.send_durable_or(to.receive(amount, "secret".into()), |me| me.refund(amount));
     }
 
-    #[handler]
+    /// Counts the refused attempts too.
+    #[handler(commit_on_error)]
     pub fn receive(&mut self, amount: u64, #[redact] pin: String) -> Result<u64, Refusal> {
         self.attempts += 1;
         match amount.is_multiple_of(2) {
@@ -262,7 +263,8 @@ async fn reminder_passes_a_full_page_of_deferred_sends() {
     run(&a, |_, ctx| {
         ctx.become_(ListState::Closed);
         (100..400).for_each(|item| ctx.send_durable(ctx.this().push(item)));
-        ctx.reminder("r").once(secs(10), |me| me.push_and_err(1));
+        ctx.reminder("r")
+            .once(secs(10), |me| me.push_despite_err(1));
     })
     .await
     .unwrap();

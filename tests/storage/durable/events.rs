@@ -1,6 +1,5 @@
 //! Event sourcing.
 
-use akt::Defaults;
 use akt::testkit::{Scenario, StateScenario};
 
 use crate::durable::fixtures::Change::{Deposited, Withdrawn};
@@ -107,14 +106,16 @@ async fn state_scenario_reports_the_reply_and_the_stored_state() {
         .then_reply(Ok(2))
         .then_state(|list| assert_eq!(list.items, [1, 2]));
     empty().when(|list| list.items()).await.then_no_state();
-    for (defaults, items) in [(Defaults::V1, vec![1, 2]), (Defaults::V2, vec![1])] {
-        given()
-            .defaults(defaults)
-            .when(|list| list.push_and_err(2))
-            .await
-            .then_reply(Err("no".into()))
-            .then_state(|list| assert_eq!(list.items, items));
-    }
+    given()
+        .when(|list| list.push_and_err(2))
+        .await
+        .then_reply(Err("no".into()))
+        .then_state(|list| assert_eq!(list.items, [1]));
+    given()
+        .when(|list| list.push_despite_err(2))
+        .await
+        .then_reply(Err("no".into()))
+        .then_state(|list| assert_eq!(list.items, [1, 2]));
 }
 
 #[tokio::test(start_paused = true)]
@@ -166,7 +167,7 @@ impl Document {
 }
 
 async fn document(store: &MemoryStore) -> DocumentRef {
-    let node = builder(store.clone()).grain::<Document>().start().await;
+    let node = overlapping(store.clone()).grain::<Document>().start().await;
     node.unwrap().grain::<Document>("a".into())
 }
 

@@ -11,7 +11,7 @@ use crate::durable::fixtures::*;
 pub async fn deploy<G: GrainSpec<Key = String>>(
     store: &(impl Into<StoreSource> + Clone),
 ) -> (Node, G::Ref) {
-    let builder = builder(store.clone()).metrics().grain::<G>();
+    let builder = overlapping(store.clone()).metrics().grain::<G>();
     let builder = builder.accept_schema("Cart").accept_schema("Tally");
     let node = builder.start().await.unwrap();
     let grain = node.grain::<G>("a".into());
@@ -124,7 +124,11 @@ async fn snapshots_and_events_take_defaults_and_renames() {
             .await
             .unwrap();
     }
-    let node = builder(store).grain::<NewAccount>().start().await.unwrap();
+    let node = overlapping(store)
+        .grain::<NewAccount>()
+        .start()
+        .await
+        .unwrap();
     assert_eq!(
         node.grain::<NewAccount>("a".into()).read().await,
         Ok((12, 52))

@@ -9,7 +9,7 @@ use akt::persistence::store::{
 
 use crate::durable::fixtures::*;
 
-/// Has only the required methods of `Store`, like a store that was written for version 0.1.1.
+/// Has only the required methods of `Store`.
 pub struct Unindexed(pub MemoryStore);
 
 impl Store for Unindexed {

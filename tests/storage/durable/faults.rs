@@ -82,10 +82,11 @@ async fn undecodable_state_fails_only_its_entity_and_is_kept() {
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_recoveries_are_capped() {
+    const CONCURRENT_RECOVERIES: usize = 256;
     let (store, node, _) = start().await;
     store.inject(Fault::Slow(secs(1)));
     let began = tokio::time::Instant::now();
-    let keys = 0..4 * akt::base::limits::STORE_RECOVERIES;
+    let keys = 0..4 * CONCURRENT_RECOVERIES;
     let replies =
         join_all(keys.map(|key| list(&node, &key.to_string()).items().into_future())).await;
     assert!(replies.iter().all(Result::is_ok));

@@ -61,6 +61,11 @@ impl List {
         Err("no".to_owned())
     }
 
+    #[handler(commit_on_error)]
+    pub fn push_despite_err(&mut self, item: u64) -> Result<(), String> {
+        self.push_and_err(item)
+    }
+
     #[handler]
     pub fn push_and_wait(&mut self, item: u64, reply: Reply<u64>) {
         self.items.push(item);
@@ -213,9 +218,14 @@ pub fn builder(store: impl Into<StoreSource>) -> NodeBuilder {
         .store(store)
 }
 
-/// Starts a node whose clock shows `seconds` after the epoch.
+/// Configures a node that starts although an earlier one still runs on the store.
+pub fn overlapping(store: impl Into<StoreSource>) -> NodeBuilder {
+    builder(store).exclusive_store(false)
+}
+
+/// Starts a node whose clock shows `seconds` after the epoch. An earlier node may still run.
 pub async fn node_at(store: impl Into<StoreSource>, seconds: u64) -> Node {
-    let builder = builder(store)
+    let builder = overlapping(store)
         .system(|system| system.wall_clock_from(SystemTime::UNIX_EPOCH + secs(seconds)));
     builder
         .grain::<List>()

@@ -2,6 +2,12 @@
 
 use crate::durable::fixtures::*;
 
+/// How many outputs may wait for a commit before the grain stops handling messages.
+const PENDING_OUTPUTS: usize = 1024;
+
+/// How many outputs a grain holds at most.
+const OUTPUTS_MAX: u64 = 65_536;
+
 #[tokio::test(start_paused = true)]
 async fn writes_share_commits_and_replies_wait_for_them() {
     let (store, node, a) = start().await;
@@ -129,7 +135,7 @@ async fn slow_store_applies_backpressure() {
         .map(|log| run(&a, move |_, _| log.add("ran")))
         .collect();
     pass(1).await;
-    assert_eq!(log.count("ran"), akt::base::limits::DURABLE_PENDING_OUTPUTS);
+    assert_eq!(log.count("ran"), PENDING_OUTPUTS);
     store.heal();
     assert!(soon(join_all(calls)).await.iter().all(Result::is_ok));
 }
@@ -152,10 +158,7 @@ async fn tells_to_a_stuck_actor_are_bounded_and_do_not_block() {
     .await
     .unwrap();
     assert!(began.elapsed() < secs(1));
-    assert_eq!(
-        node.system().dead_letter_count(),
-        akt::base::limits::DURABLE_OUTPUTS_MAX as u64 - 1
-    );
+    assert_eq!(node.system().dead_letter_count(), OUTPUTS_MAX - 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -2,7 +2,6 @@
 
 use std::marker::PhantomData;
 
-use akt::Defaults;
 use akt::grain::GrainKind;
 use akt::node::{NodeBuilder, NodeError};
 use akt_tests::support::Warnings;
@@ -55,14 +54,14 @@ struct Plain {
 #[handlers]
 impl Plain {}
 
-fn v2(store: &MemoryStore) -> NodeBuilder {
-    builder(store.clone())
-}
-
 /// Returns a store in which grain 1 of `Wallet<Smtp>` has a balance of 100.
 async fn store_with_a_balance() -> MemoryStore {
     let store = MemoryStore::new();
-    let node = v2(&store).grain::<Wallet<Smtp>>().start().await.unwrap();
+    let node = builder(store.clone())
+        .grain::<Wallet<Smtp>>()
+        .start()
+        .await
+        .unwrap();
     assert_eq!(node.grain::<Wallet<Smtp>>(1).add(100).await, Ok(100));
     node.shutdown().await;
     store
@@ -84,84 +83,77 @@ async fn assert_starts(builder: NodeBuilder) {
 #[tokio::test(start_paused = true)]
 async fn swap_is_refused_until_its_fix_restores_the_balance() {
     let store = store_with_a_balance().await;
-    let swapped = || v2(&store).grain::<Wallet<Queue>>();
+    let swapped = || builder(store.clone()).grain::<Wallet<Queue>>();
     assert_names_the_fix(swapped().check_schema().await);
     // A refused start must leave nothing that lets the next one pass.
     assert_names_the_fix(swapped().start().await);
     assert_names_the_fix(swapped().start().await);
-    assert_names_the_fix(v2(&store).grain::<Plain>().start().await);
+    assert_names_the_fix(builder(store.clone()).grain::<Plain>().start().await);
 
-    let fixed = v2(&store).grain::<Exact<Queue>>().start().await.unwrap();
+    let fixed = builder(store.clone())
+        .grain::<Exact<Queue>>()
+        .start()
+        .await
+        .unwrap();
     assert_eq!(fixed.grain::<Exact<Queue>>(1).add(1).await, Ok(101));
     fixed.shutdown().await;
 
-    let rolled_back = v2(&store).grain::<Wallet<Smtp>>().start().await.unwrap();
+    let rolled_back = builder(store.clone())
+        .grain::<Wallet<Smtp>>()
+        .start()
+        .await
+        .unwrap();
     assert_eq!(rolled_back.grain::<Wallet<Smtp>>(1).add(0).await, Ok(101));
-}
-
-#[tokio::test(start_paused = true)]
-async fn setting_overrides_either_version_of_the_defaults() {
-    for (defaults, setting, is_refused) in [
-        (Defaults::V1, None, false),
-        (Defaults::V1, Some(true), true),
-        (Defaults::V2, Some(false), false),
-    ] {
-        let store = store_with_a_balance().await;
-        let mut node = builder(store).defaults(defaults).grain::<Wallet<Queue>>();
-        if let Some(is_enabled) = setting {
-            node = node.system(move |system| system.refuse_orphaned_data(is_enabled));
-        }
-        assert_eq!(
-            node.start().await.is_err(),
-            is_refused,
-            "{defaults:?} {setting:?}"
-        );
-    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn swap_without_stored_grains_starts() {
     let store = MemoryStore::new();
-    let both = |store| v2(store).grain::<Wallet<Smtp>>().grain::<Wallet<Queue>>();
-    assert_starts(both(&store)).await;
+    let both = builder(store.clone())
+        .grain::<Wallet<Smtp>>()
+        .grain::<Wallet<Queue>>();
+    assert_starts(both).await;
 
     let store = MemoryStore::new();
-    assert_starts(v2(&store).grain::<Wallet<Smtp>>()).await;
-    assert_starts(v2(&store).grain::<Wallet<Queue>>()).await;
+    assert_starts(builder(store.clone()).grain::<Wallet<Smtp>>()).await;
+    assert_starts(builder(store.clone()).grain::<Wallet<Queue>>()).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn new_instantiation_starts_beside_the_old_one() {
     let store = store_with_a_balance().await;
-    let both = v2(&store).grain::<Wallet<Smtp>>().grain::<Wallet<Queue>>();
+    let both = builder(store.clone())
+        .grain::<Wallet<Smtp>>()
+        .grain::<Wallet<Queue>>();
     let node = both.start().await.unwrap();
     assert_eq!(node.grain::<Wallet<Smtp>>(1).add(0).await, Ok(100));
     assert_eq!(node.grain::<Wallet<Queue>>(1).add(5).await, Ok(5));
     node.shutdown().await;
 
     // The old one can be retired later.
-    assert_starts(v2(&store).grain::<Wallet<Queue>>()).await;
+    assert_starts(builder(store.clone()).grain::<Wallet<Queue>>()).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn old_instantiation_can_belong_to_another_role() {
     let store = store_with_a_balance().await;
     let old = GrainKind::<Wallet<Smtp>>::default().role("legacy");
-    assert_starts(v2(&store).grain_kind(old).grain::<Wallet<Queue>>()).await;
+    assert_starts(
+        builder(store.clone())
+            .grain_kind(old)
+            .grain::<Wallet<Queue>>(),
+    )
+    .await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn kind_that_has_started_once_is_never_refused() {
-    type FirstStart = fn(NodeBuilder) -> NodeBuilder;
-    let accepted: FirstStart = |node| node.accept_schema("Wallet<Queue>");
-    let before_v2: FirstStart = |node| node.defaults(Defaults::V1);
-    for first_start in [accepted, before_v2] {
-        let store = store_with_a_balance().await;
-        assert_starts(first_start(v2(&store).grain::<Wallet<Queue>>())).await;
-        let warnings = Warnings::capture();
-        assert_starts(v2(&store).grain::<Wallet<Queue>>()).await;
-        assert!(warnings.take().contains("this kind has no data"));
-    }
+    let store = store_with_a_balance().await;
+    let swapped = || builder(store.clone()).grain::<Wallet<Queue>>();
+    assert_starts(swapped().accept_schema("Wallet<Queue>")).await;
+    let warnings = Warnings::capture();
+    assert_starts(swapped()).await;
+    assert!(warnings.take().contains("this kind has no data"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -169,7 +161,7 @@ async fn rolling_deploy_needs_the_exact_name() {
     let store = MemoryStore::new();
     let member = |seed: Option<&Node>| {
         let seeds = seed.map(|seed| seed.cluster().local_node().addr);
-        let node = v2(&store).listen("127.0.0.1:0");
+        let node = builder(store.clone()).listen("127.0.0.1:0");
         node.seeds(seeds).identity(identity())
     };
     let old = member(None).grain::<Wallet<Smtp>>().start().await.unwrap();
@@ -194,19 +186,19 @@ async fn rolling_deploy_needs_the_exact_name() {
 #[tokio::test(start_paused = true)]
 async fn swapped_actor_is_refused_only_at_a_path_with_data() {
     let store = MemoryStore::new();
-    let old = v2(&store).start().await.unwrap();
+    let old = builder(store.clone()).start().await.unwrap();
     let till = old.system().spawn(Till::<Smtp>::default()).name("first");
     assert_eq!(till.await.unwrap().add(100).await, Ok(100));
     old.shutdown().await;
 
-    let new = v2(&store).start().await.unwrap();
+    let new = builder(store.clone()).start().await.unwrap();
     let spawn = |name| new.system().spawn(Till::<Queue>::default()).name(name);
     assert_eq!(spawn("second").await.unwrap().add(1).await, Ok(1));
     let error = spawn("first").await.unwrap_err().to_string();
     assert!(error.contains(r#"exact_name = "Till<Smtp>""#), "{error}");
     new.shutdown().await;
 
-    let fixed = v2(&store).start().await.unwrap();
+    let fixed = builder(store.clone()).start().await.unwrap();
     let till = fixed
         .system()
         .spawn(ExactTill::<Queue>::default())

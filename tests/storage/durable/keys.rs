@@ -95,7 +95,7 @@ async fn errors_references_and_late_replies_are_stored() {
     for a in [a, list(&node_at(store, 0).await, "a")] {
         assert_eq!(a.push_and_wait(1).idempotency_key("k").await, Ok(7));
         assert_eq!(
-            a.push_and_err(2).idempotency_key("k").await,
+            a.push_despite_err(2).idempotency_key("k").await,
             Err(AskError::Handler("no".into()))
         );
         assert_eq!(

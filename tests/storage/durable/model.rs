@@ -144,7 +144,7 @@ macro_rules! release {
                 let key = call.key.to_string();
                 match call.action {
                     Action::Charge { amount } => {
-                        return shop.$charge(amount).idempotency_key(key).check_arguments().await;
+                        return shop.$charge(amount).idempotency_key(key).await;
                     }
                     Action::Crash { to } => shop.crash(to).idempotency_key(key).await?,
                     Action::Send { to } => shop.send(to, call.key).idempotency_key(key).await?,
@@ -254,10 +254,11 @@ impl Model {
                 self.expected.sales += 1;
             }
             Action::Crash { .. } => return None,
+            // The recipient's error discards its change.
+            Action::Send { .. } if is_refused(call.key) => books[shop].refunded += call.key,
             Action::Send { to } => {
                 let received = books[to as usize].received.entry(call.shop);
                 received.or_default().push(call.key);
-                books[shop].refunded += if is_refused(call.key) { call.key } else { 0 };
             }
             Action::SendFragile { to } => books[to as usize].fragile += 1,
             Action::Remind {

@@ -471,7 +471,9 @@ async fn waiting_calls_fail_when_the_store_stays_silent() {
     fixture.counter(0).add().await.unwrap();
     fixture.store.inject(Fault::Unreachable);
     let began = Instant::now();
-    for result in join_all((1..5000).map(|key| fixture.counter(key).add().into_future())).await {
+    // The default timeout would end the calls first.
+    let add = |key| fixture.counter(key).add().timeout(secs(3600)).into_future();
+    for result in join_all((1..5000).map(add)).await {
         assert_eq!(kind(result), Unavailable);
     }
     assert!(began.elapsed() < secs(75), "{:?}", began.elapsed());
@@ -496,6 +498,7 @@ async fn keyed_call_with_a_context_finds_its_stored_key() {
         let with_tenant = MessageContext::new().with("tenant", "a");
         let asked = with_tenant.scope(async { counter.add().idempotency_key("k").await });
         assert_eq!(asked.await, Ok(1));
+        fixture.node.shutdown().await;
     }
 }
 

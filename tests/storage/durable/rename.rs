@@ -182,6 +182,17 @@ async fn check_transaction_keys(url: &str, keys: Option<Encryption>) {
         .idempotency_key("k")
         .await
         .unwrap();
+
+    // A purge retires the key, whichever of the two grains holds it.
+    let key = "purged".to_owned();
+    let first = node.grain::<old::Till>(key.clone());
+    let second = node.grain::<new::Till>(key.clone());
+    let both = node.transaction((first.add(1), second.add(1)));
+    both.idempotency_key("retired").await.unwrap();
+    let first = node.stored::<old::Till>().entity(&key).unwrap();
+    let second = node.stored::<new::Till>().entity(&key).unwrap();
+    first.purge().await.unwrap();
+    second.purge().await.unwrap();
     node.shutdown().await;
 
     for [from, to] in [
@@ -198,7 +209,12 @@ async fn check_transaction_keys(url: &str, keys: Option<Encryption>) {
     let [a, c] = ["a", "c"].map(|key| node.grain::<new::Till>(key.to_owned()));
     let b = node.grain::<old::Till>("b".to_owned());
     let unrelated = list(&node, "a");
+    let first = node.grain::<new::Till>(key.clone());
+    let second = node.grain::<old::Till>(key);
     let retries = [
+        node.transaction((first.add(1), second.add(1)))
+            .idempotency_key("retired")
+            .await,
         node.transaction((a.add(1), b.add(1)))
             .idempotency_key("two kinds")
             .await,

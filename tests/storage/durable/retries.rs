@@ -41,7 +41,7 @@ mod first {
 mod second {
     use super::*;
 
-    #[grain(key = String, name = "Till", durable(check_arguments))]
+    #[grain(key = String, name = "Till", durable)]
     #[derive(Default)]
     pub struct Till {
         total: u64,
@@ -247,22 +247,17 @@ async fn key_holds_through_a_rename_and_its_rollback() {
     node.shutdown().await;
 
     let node = start_as::<first::Till>(store, 0).await;
-    let retry = till(&node).charge(2).idempotency_key("l").check_arguments();
+    let retry = till(&node).charge(2).idempotency_key("l");
     assert_eq!(retry.await, Ok(7));
 }
 
 #[tokio::test(start_paused = true)]
-async fn other_arguments_are_counted_or_refused() {
+async fn other_arguments_are_counted_and_refused() {
     let node = start_as::<first::Till>(MemoryStore::new(), 0).await;
     let till = till(&node);
     assert_eq!(till.charge(5).idempotency_key("k").await, Ok(5));
-    assert_eq!(till.charge(900).idempotency_key("k").await, Ok(5));
+    let refused = till.charge(900).idempotency_key("k").await;
     assert_eq!(metric(&node, "akt_idempotency_keys_reused_total"), 1);
-    let refused = till
-        .charge(900)
-        .idempotency_key("k")
-        .check_arguments()
-        .await;
     assert!(!refused.as_ref().unwrap_err().is_transient());
     assert_eq!(kind(refused), KeyReused);
 
@@ -270,9 +265,7 @@ async fn other_arguments_are_counted_or_refused() {
     let tag = |last| {
         let prices = (0..50).chain([last]).map(|key| (key, key)).collect();
         let tags = (0..50).map(|tag| tag.to_string()).collect();
-        till.tag(prices, tags)
-            .idempotency_key("k")
-            .check_arguments()
+        till.tag(prices, tags).idempotency_key("k")
     };
     assert_eq!(tag(50).await, Ok(101));
     assert_eq!(tag(50).await, Ok(101));

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use akt::Defaults::{self, V1, V2};
 use akt::grain::{Finished, Task, TaskContext, TransactionError};
 use akt::pattern::retry::{RetryPolicy, retry};
 use akt::saga::{Saga, SagaCtx};
@@ -146,8 +145,8 @@ impl Saga for Checkout {
     }
 }
 
-async fn host(store: &MemoryStore, defaults: Defaults) -> (Node, Arc<Outage>) {
-    let builder = builder(store.clone()).defaults(defaults).grain::<Till>();
+async fn host(store: &MemoryStore) -> (Node, Arc<Outage>) {
+    let builder = builder(store.clone()).grain::<Till>();
     let builder = builder.system(|system| system.extension(Outage::default()));
     let node = builder
         .task::<Audit>()
@@ -167,55 +166,51 @@ fn down<T, E>() -> Result<T, AskError<E>> {
 
 #[tokio::test(start_paused = true)]
 async fn handler_is_undone_and_its_key_stays_unused() {
-    for defaults in [V1, V2] {
-        let store = MemoryStore::new();
-        let (node, outage) = host(&store, defaults).await;
-        let till = node.grain::<Till>(1);
-        outage.0.store(u32::MAX, Ordering::SeqCst);
-        assert_eq!(till.pay(1).await, down());
-        assert_eq!(till.pay(1).idempotency_key("k").await, down());
-        assert_eq!(till.pay_and_commit(2).idempotency_key("k").await, down());
-        assert_eq!(till.pay_by_reply(3).idempotency_key("k").await, down());
-        assert_eq!(till.pay_declared(4).idempotency_key("k").await, down());
-        assert_eq!(till.pay_aliased(5).idempotency_key("k").await, down());
-        till.pay(6).tell().unwrap();
-        assert_eq!(till.paid().await, Ok(vec![]));
+    let store = MemoryStore::new();
+    let (node, outage) = host(&store).await;
+    let till = node.grain::<Till>(1);
+    outage.0.store(u32::MAX, Ordering::SeqCst);
+    assert_eq!(till.pay(1).await, down());
+    assert_eq!(till.pay(1).idempotency_key("k").await, down());
+    assert_eq!(till.pay_and_commit(2).idempotency_key("k").await, down());
+    assert_eq!(till.pay_by_reply(3).idempotency_key("k").await, down());
+    assert_eq!(till.pay_declared(4).idempotency_key("k").await, down());
+    assert_eq!(till.pay_aliased(5).idempotency_key("k").await, down());
+    till.pay(6).tell().unwrap();
+    assert_eq!(till.paid().await, Ok(vec![]));
 
-        // The first retry reaches the same activation, and the others read the store.
-        outage.0.store(0, Ordering::SeqCst);
-        assert_eq!(till.pay(1).idempotency_key("k").await, Ok(()));
-        node.shutdown().await;
-        let (node, _) = host(&store, defaults).await;
-        let till = node.grain::<Till>(1);
-        assert_eq!(till.pay(1).idempotency_key("k").await, Ok(()));
-        assert_eq!(till.pay_declared(4).idempotency_key("k").await, Ok(()));
-        assert_eq!(till.pay_aliased(5).idempotency_key("k").await, Ok(Ok(())));
-        pass(3600).await;
-        assert_eq!(till.paid().await, Ok(vec![1, 4, 5]));
-        assert_eq!(node.grain::<Till>(9).paid().await, Ok(vec![]));
-    }
+    // The first retry reaches the same activation, and the others read the store.
+    outage.0.store(0, Ordering::SeqCst);
+    assert_eq!(till.pay(1).idempotency_key("k").await, Ok(()));
+    node.shutdown().await;
+    let (node, _) = host(&store).await;
+    let till = node.grain::<Till>(1);
+    assert_eq!(till.pay(1).idempotency_key("k").await, Ok(()));
+    assert_eq!(till.pay_declared(4).idempotency_key("k").await, Ok(()));
+    assert_eq!(till.pay_aliased(5).idempotency_key("k").await, Ok(Ok(())));
+    pass(3600).await;
+    assert_eq!(till.paid().await, Ok(vec![1, 4, 5]));
+    assert_eq!(node.grain::<Till>(9).paid().await, Ok(vec![]));
 }
 
 #[tokio::test(start_paused = true)]
 async fn other_variants_are_still_replies() {
-    for (defaults, paid) in [(V1, vec![0, 0, 0]), (V2, vec![0])] {
-        let (node, outage) = host(&MemoryStore::new(), defaults).await;
-        let till = node.grain::<Till>(1);
-        let zero = Err(AskError::Handler(TillError::Zero));
-        // In the second round, only the stored replies can have this error.
-        for _ in 0..2 {
-            assert_eq!(till.pay(0).idempotency_key("k").await, zero);
-            assert_eq!(till.pay_declared(0).idempotency_key("k").await, zero);
-            assert_eq!(till.pay_and_commit(0).idempotency_key("k").await, zero);
-            outage.0.store(u32::MAX, Ordering::SeqCst);
-        }
-        assert_eq!(till.paid().await, Ok(paid));
+    let (node, outage) = host(&MemoryStore::new()).await;
+    let till = node.grain::<Till>(1);
+    let zero = Err(AskError::Handler(TillError::Zero));
+    // In the second round, only the stored replies can have this error.
+    for _ in 0..2 {
+        assert_eq!(till.pay(0).idempotency_key("k").await, zero);
+        assert_eq!(till.pay_declared(0).idempotency_key("k").await, zero);
+        assert_eq!(till.pay_and_commit(0).idempotency_key("k").await, zero);
+        outage.0.store(u32::MAX, Ordering::SeqCst);
     }
+    assert_eq!(till.paid().await, Ok(vec![0]));
 }
 
 #[tokio::test(start_paused = true)]
 async fn only_a_retryable_error_is_retried() {
-    let (node, outage) = host(&MemoryStore::new(), V2).await;
+    let (node, outage) = host(&MemoryStore::new()).await;
     let till = node.grain::<Till>(1);
     let warnings = Warnings::capture();
     let bug = till.pay(BUG).await.unwrap_err();
@@ -233,7 +228,7 @@ async fn only_a_retryable_error_is_retried() {
 
 #[tokio::test(start_paused = true)]
 async fn error_after_the_commit_is_not_retryable() {
-    let (node, _) = host(&MemoryStore::new(), V2).await;
+    let (node, _) = host(&MemoryStore::new()).await;
     let till = node.grain::<Till>(1);
     let result = till.pay_later(1).await;
     assert!(
@@ -257,28 +252,26 @@ async fn error_after_the_commit_is_not_retryable() {
 
 #[tokio::test(start_paused = true)]
 async fn stored_calls_wait_for_the_end_of_an_outage() {
-    for defaults in [V1, V2] {
-        let (node, outage) = host(&MemoryStore::new(), defaults).await;
-        let till = node.grain::<Till>(1);
-        outage.0.store(u32::MAX, Ordering::SeqCst);
-        till.store_calls().await.unwrap();
-        pass(4 * 3600).await;
-        assert_eq!(till.paid().await, Ok(vec![]));
-        let attempts = u32::MAX - outage.0.swap(0, Ordering::SeqCst);
-        assert!(
-            (6..100).contains(&attempts),
-            "{attempts} attempts do not back off"
-        );
-        pass(3600).await;
-        let mut paid = till.paid().await.unwrap();
-        paid.sort_unstable();
-        assert_eq!(paid, [1, 2, 3]);
-    }
+    let (node, outage) = host(&MemoryStore::new()).await;
+    let till = node.grain::<Till>(1);
+    outage.0.store(u32::MAX, Ordering::SeqCst);
+    till.store_calls().await.unwrap();
+    pass(4 * 3600).await;
+    assert_eq!(till.paid().await, Ok(vec![]));
+    let attempts = u32::MAX - outage.0.swap(0, Ordering::SeqCst);
+    assert!(
+        (6..100).contains(&attempts),
+        "{attempts} attempts do not back off"
+    );
+    pass(3600).await;
+    let mut paid = till.paid().await.unwrap();
+    paid.sort_unstable();
+    assert_eq!(paid, [1, 2, 3]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn saga_retries_its_step() {
-    let (node, outage) = host(&MemoryStore::new(), V1).await;
+    let (node, outage) = host(&MemoryStore::new()).await;
     outage.0.store(2, Ordering::SeqCst);
     let saga = node.saga::<Checkout>("a");
     saga.start(Checkout).await.unwrap();
@@ -289,7 +282,7 @@ async fn saga_retries_its_step() {
 
 #[tokio::test(start_paused = true)]
 async fn transaction_is_aborted_without_using_its_key() {
-    let (node, outage) = host(&MemoryStore::new(), V2).await;
+    let (node, outage) = host(&MemoryStore::new()).await;
     let [one, two] = [1, 2].map(|key| node.grain::<Till>(key));
     // Either grain may be the coordinator.
     for (payer, other, key) in [(&one, &two, "a"), (&two, &one, "b")] {

@@ -2,11 +2,16 @@
 
 use crate::durable::fixtures::*;
 
+/// How long a grain stays active without a message, by default.
+const GRAIN_IDLE_SECONDS: u64 = 300;
+
 #[tokio::test(start_paused = true)]
 async fn acknowledged_writes_survive_and_transient_fields_do_not() {
     let (store, _node, a) = start().await;
     assert_eq!(a.push(1).await, Ok(1));
-    assert_eq!(a.push_and_err(2).await, Err(AskError::Handler("no".into())));
+    let refused = Err(AskError::Handler("no".into()));
+    assert_eq!(a.push_despite_err(2).await, refused);
+    assert_eq!(a.push_and_err(3).await, refused);
     run(&a, |list, _| list.on_stop = Some(9)).await.unwrap();
     let again = list(&node_at(store, 0).await, "a");
     run(&again, |list, _| {
@@ -40,7 +45,7 @@ async fn shutdown_commits_tells_and_the_stop_hook() {
 async fn passivation_keeps_the_state() {
     let (_, node, a) = start().await;
     a.push(1).await.unwrap();
-    pass(2 * akt::base::limits::GRAIN_IDLE.as_secs()).await;
+    pass(2 * GRAIN_IDLE_SECONDS).await;
     assert_eq!(node.grains().count(), 0);
     assert_eq!(a.push(2).await, Ok(2));
 }

@@ -36,7 +36,7 @@ release!(Hotfix, u32, (durable), user, { user: Option<String>, note: Option<u64>
 release!(Extended, u32, (durable), user, { user: Option<String>, since: u64 });
 
 async fn deploy<G: GrainSpec>(store: &MemoryStore) -> Result<Node, String> {
-    let started = builder(store.clone()).grain::<G>().start().await;
+    let started = overlapping(store.clone()).grain::<G>().start().await;
     started.map_err(|error| error.to_string())
 }
 
@@ -141,7 +141,7 @@ async fn rollback_does_not_erase_a_field_that_reuses_a_dropped_name() {
 async fn field_without_default_is_refused_until_it_is_accepted() {
     let store = claimed().await;
     assert_refused::<Extended>(&store, "`since` is missing").await;
-    let accepting = builder(store.clone()).accept_schema("Name");
+    let accepting = overlapping(store.clone()).accept_schema("Name");
     accepting.grain::<Extended>().start().await.unwrap();
     deploy::<Extended>(&store).await.unwrap();
 }
@@ -415,7 +415,7 @@ async fn element_that_is_too_large_for_an_entry_is_named() {
     assert_refused::<ConvertedAlbum>(&store, expected).await;
 
     // The check reports what an activation would run into.
-    let accepting = builder(store).accept_schema("Album");
+    let accepting = overlapping(store).accept_schema("Album");
     let node = accepting.grain::<ConvertedAlbum>().start().await.unwrap();
     node.grain::<ConvertedAlbum>(1).add(1).await.unwrap();
     node.grain::<ConvertedAlbum>(2).add(1).await.unwrap_err();

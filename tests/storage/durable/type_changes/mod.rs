@@ -83,8 +83,8 @@ impl<'a> World<'a> {
     fn builder(&mut self) -> NodeBuilder {
         self.hours += 1;
         let now = SystemTime::UNIX_EPOCH + secs(3600 * self.hours);
-        let node =
-            builder((self.store)()).system(|it| it.wall_clock_from(now).extension(Seen::default()));
+        let node = overlapping((self.store)())
+            .system(|it| it.wall_clock_from(now).extension(Seen::default()));
         match self.keys.clone() {
             Some(keys) => node.encryption(Encryption::new(MasterKey::new([1; 32]), keys)),
             None => node,

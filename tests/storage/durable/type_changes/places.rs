@@ -142,9 +142,8 @@ macro_rules! release {
             #[handlers]
             impl Holder {
                 #[handler]
-                pub fn write(&mut self, place: Place, facts: Facts, ctx: &mut Ctx<Self>) -> Value {
+                pub fn write(&mut self, place: Place, facts: Facts, ctx: &mut Ctx<Self>) {
                     let value = value(facts);
-                    let reply = value.clone();
                     match place {
                         Place::State => self.value = Some(value),
                         Place::Entry => _ = self.entries.push(value),
@@ -161,7 +160,14 @@ macro_rules! release {
                         }
                         _ => {}
                     }
-                    reply
+                }
+
+                /// Takes no argument, because a retry must repeat the arguments. Only the node of
+                /// the first call has seen the facts, so a second run would reply with others.
+                #[handler]
+                pub fn reply(&mut self, ctx: &mut Ctx<Self>) -> Value {
+                    let seen = ctx.system().extension::<Seen>().unwrap();
+                    value(seen.get(Place::StoredReply).unwrap_or_default())
                 }
 
                 #[handler]
@@ -340,18 +346,17 @@ macro_rules! release {
                         }
                         settled(node, place).await;
                     }
-                    Place::StoredReply => _ = keyed(node, facts).await.unwrap(),
-                    _ => _ = node.grain::<Holder>(key).write(place, facts).await.unwrap(),
+                    Place::StoredReply => {
+                        see(node.system(), place, facts);
+                        keyed(node).await.unwrap();
+                    }
+                    _ => node.grain::<Holder>(key).write(place, facts).await.unwrap(),
                 }
             }
 
-            async fn keyed(node: &Node, facts: Facts) -> Read {
+            async fn keyed(node: &Node) -> Read {
                 let holder = node.grain::<Holder>(Place::StoredReply.key());
-                Ok(holder
-                    .write(Place::StoredReply, facts)
-                    .idempotency_key("k")
-                    .await?
-                    .0)
+                Ok(holder.reply().idempotency_key("k").await?.0)
             }
 
             async fn rewrite(node: &Node, place: Place) -> Read {
@@ -359,7 +364,7 @@ macro_rules! release {
                 Ok(match place {
                     Place::Event | Place::Snapshot => node.grain::<Ledger>(key).rewrite().await?,
                     Place::Unmigrated => node.grain::<Wall>(key).rewrite().await?,
-                    Place::StoredReply => keyed(node, Facts::default()).await?,
+                    Place::StoredReply => keyed(node).await?,
                     Place::SagaOutput => {
                         let result = node.saga::<Job>(key).result().await;
                         result.map_err(|error| format!("{error:?}"))?.0

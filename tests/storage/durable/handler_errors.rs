@@ -1,128 +1,70 @@
-//! The defaults decide what an `Err` and a reused key do, unless the kind or the handler does.
+//! What an `Err` does with `commit_on_error` and to transient fields, and what a reused key does.
 
-use akt::Defaults;
 use akt::persistence::DurableMap;
 use akt::saga::{Saga, SagaCtx, SagaSignal};
 use akt_tests::support::Warnings;
 
 use crate::durable::fixtures::*;
 
-const COMMITTED: &str = "changed the state and returned `Err`";
 const REBUILT: &str = "is rebuilt to undo them";
 
-macro_rules! counter {
-    ($name:ident, $($option:tt)*) => {
-        #[grain(key = u64, durable($($option)*))]
-        #[derive(Default)]
-        struct $name {
-            count: u64,
-        }
-
-        #[handlers]
-        impl $name {
-            #[handler]
-            pub fn add(&mut self, amount: u64) -> u64 {
-                self.count += amount;
-                self.count
-            }
-
-            #[handler]
-            pub fn fail(&mut self) -> Result<(), String> {
-                self.count += 1;
-                Err("no".to_owned())
-            }
-
-            #[handler(commit_on_error)]
-            pub fn count_failure(&mut self) -> Result<(), String> {
-                self.count += 10;
-                Err("no".to_owned())
-            }
-
-            #[handler(commit_on_error)]
-            pub fn count_aliased_failure(&mut self) -> Aliased<()> {
-                self.count_failure()
-            }
-
-            #[handler(commit_on_error)]
-            pub fn count_sent_failure(&mut self, reply: Reply<(), String>) {
-                reply.send(self.count_failure());
-            }
-        }
-    };
+#[grain(key = u64, name = "handler_errors.Counter", durable)]
+#[derive(Default)]
+struct Counter {
+    count: u64,
 }
 
-counter!(Plain,);
-counter!(Safe, discard_on_error, check_arguments = true);
-counter!(Lenient, discard_on_error = false, check_arguments = false);
+#[handlers]
+impl Counter {
+    #[handler]
+    pub fn add(&mut self, amount: u64) -> u64 {
+        self.count += amount;
+        self.count
+    }
 
-/// What a kind has done with an error and with a reused key.
-#[derive(Debug, PartialEq)]
-struct Observed {
-    discards: bool,
-    warns: bool,
-    refuses: bool,
-}
+    #[handler]
+    pub fn fail(&mut self) -> Result<(), String> {
+        self.count += 1;
+        Err("no".to_owned())
+    }
 
-macro_rules! observe {
-    ($kind:ident, $defaults:expr) => {{
-        let warnings = Warnings::capture();
-        let store = MemoryStore::new();
-        let host = || builder(store.clone()).defaults($defaults).grain::<$kind>();
-        let node = host().start().await.unwrap();
-        let counter = node.grain::<$kind>(1);
-        counter.fail().await.unwrap_err();
-        counter.fail().idempotency_key("k").await.unwrap_err();
-        counter.count_failure().await.unwrap_err();
-        counter.count_aliased_failure().await.unwrap().unwrap_err();
-        let keyed = counter.count_sent_failure().idempotency_key("k");
-        keyed.await.unwrap_err();
-        // A transaction aborts under every setting.
-        let other = node.grain::<$kind>(2);
-        let calls = (counter.count_failure(), other.add(1));
-        drop(node.transaction(calls).await.unwrap_err());
-        node.shutdown().await;
+    #[handler(commit_on_error)]
+    pub fn count_failure(&mut self) -> Result<(), String> {
+        self.count += 10;
+        Err("no".to_owned())
+    }
 
-        let node = host().start().await.unwrap();
-        let counter = node.grain::<$kind>(1);
-        let count = counter.add(0).idempotency_key("k").await.unwrap();
-        assert!(matches!(count, 30 | 32), "{count}");
-        assert_eq!(counter.add(0).idempotency_key("k").await, Ok(count));
-        let checked = counter.add(5).idempotency_key("k").check_arguments();
-        assert_eq!(kind(checked.await), KeyReused);
-        let reused = counter.add(5).idempotency_key("k").await;
-        let refuses = reused != Ok(count);
-        if refuses {
-            assert_eq!(kind(reused), KeyReused);
-        }
-        Observed {
-            discards: count == 30,
-            warns: warnings.take().contains(COMMITTED),
-            refuses,
-        }
-    }};
+    #[handler(commit_on_error)]
+    pub fn count_aliased_failure(&mut self) -> Aliased<()> {
+        self.count_failure()
+    }
+
+    #[handler(commit_on_error)]
+    pub fn count_sent_failure(&mut self, reply: Reply<(), String>) {
+        reply.send(self.count_failure());
+    }
 }
 
 #[tokio::test(start_paused = true)]
-async fn handler_overrides_its_kind_and_the_kind_overrides_the_defaults() {
-    const SAFE: Observed = Observed {
-        discards: true,
-        warns: false,
-        refuses: true,
-    };
-    const LENIENT: Observed = Observed {
-        discards: false,
-        warns: false,
-        refuses: false,
-    };
-    let undeclared = Observed {
-        warns: true,
-        ..LENIENT
-    };
-    for (defaults, plain) in [(Defaults::V1, undeclared), (Defaults::V2, SAFE)] {
-        assert_eq!(observe!(Plain, defaults), plain);
-        assert_eq!(observe!(Safe, defaults), SAFE);
-        assert_eq!(observe!(Lenient, defaults), LENIENT);
-    }
+async fn only_a_handler_with_commit_on_error_keeps_its_changes() {
+    let store = MemoryStore::new();
+    let host = || builder(store.clone()).grain::<Counter>();
+    let node = host().start().await.unwrap();
+    let counter = node.grain::<Counter>(1);
+    counter.fail().await.unwrap_err();
+    counter.fail().idempotency_key("k").await.unwrap_err();
+    counter.count_failure().await.unwrap_err();
+    counter.count_aliased_failure().await.unwrap().unwrap_err();
+    let keyed = counter.count_sent_failure().idempotency_key("k");
+    keyed.await.unwrap_err();
+    // A transaction aborts in spite of the option.
+    let other = node.grain::<Counter>(2);
+    let calls = (counter.count_failure(), other.add(1));
+    drop(node.transaction(calls).await.unwrap_err());
+    node.shutdown().await;
+
+    let node = host().start().await.unwrap();
+    assert_eq!(node.grain::<Counter>(1).add(0).await, Ok(30));
 }
 
 #[tokio::test(start_paused = true)]
@@ -136,7 +78,7 @@ async fn events_are_discarded_without_a_rebuild() {
 }
 
 /// It has transient fields, and no hook to repair them.
-#[grain(key = u64, name = "defaults.Desk", durable)]
+#[grain(key = u64, name = "handler_errors.Desk", durable)]
 #[derive(Default)]
 struct Desk {
     papers: u64,
@@ -278,7 +220,7 @@ impl SagaSignal for Vote {
 struct Poll;
 
 impl Saga for Poll {
-    const NAME: &'static str = "defaults.Poll";
+    const NAME: &'static str = "handler_errors.Poll";
     type Output = u64;
     type Error = String;
 
@@ -290,7 +232,7 @@ impl Saga for Poll {
 #[tokio::test(start_paused = true)]
 async fn key_of_a_signal_is_checked_but_not_that_of_a_sagas_call() {
     let builder = builder(MemoryStore::new());
-    let node = builder.grain::<Plain>().saga::<Poll>();
+    let node = builder.grain::<Counter>().saga::<Poll>();
     let node = node.start().await.unwrap();
     let poll = node.saga::<Poll>("a");
     poll.start(Poll).await.unwrap();
@@ -302,7 +244,7 @@ async fn key_of_a_signal_is_checked_but_not_that_of_a_sagas_call() {
     assert_eq!(poll.result().await, Ok(11));
 
     // A deploy has changed the arguments of a call that a saga must repeat.
-    let counter = node.grain::<Plain>(1);
+    let counter = node.grain::<Counter>(1);
     for amount in [1, 2] {
         let call = counter.add(amount);
         assert_eq!(call.idempotency_key("akt.saga/1").await, Ok(1));
