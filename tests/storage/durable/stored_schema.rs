@@ -439,7 +439,7 @@ async fn roll_back_canary(store: &MemoryStore, saved: &[u32]) -> [Node; 2] {
 async fn field_of_a_canary_that_stored_nothing_is_forgotten() {
     let store = claimed().await;
     let _running = roll_back_canary(&store, &[]).await;
-    let next = || builder(store.clone()).grain::<Points>();
+    let next = || overlapping(store.clone()).grain::<Points>();
     next().check_schema().await.unwrap();
     next().start().await.unwrap();
 }
@@ -479,7 +479,7 @@ async fn start_that_reads_only_a_sample_does_not_assume_that_a_canary_stored_not
     store.inject(Fault::Slow(std::time::Duration::from_millis(20)));
     assert_refused::<Points>(&store, "a release that was rolled back had `mobile`").await;
 
-    let next = || builder(store.clone()).grain::<Points>();
+    let next = || overlapping(store.clone()).grain::<Points>();
     next().check_schema().await.unwrap();
     next().accept_schema("Name").start().await.unwrap();
 }
