@@ -1,16 +1,17 @@
 //! The progress bar.
 
+use std::fmt;
 use std::io::{self, Write};
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+use indicatif::{HumanFloatCount, ProgressBar, ProgressDrawTarget, ProgressState, ProgressStyle};
 
 use crate::row::Scheduled;
 
 /// The minimum time between two updates.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The bar during the replay. Its message is the date.
-const BAR: &str = "{bar:20} {percent:>3} %  {msg}  {human_pos} of {human_len} flights  {per_sec:0}";
+const BAR: &str = "{bar:20} {percent:>3} %  {msg}  {human_pos} of {human_len} flights  {rate}/s";
 
 /// Measures elapsed wall-clock time.
 #[derive(Debug, Clone, Copy)]
@@ -61,7 +62,7 @@ impl Progress {
 
     /// Replaces the status message with the bar, and starts to measure the rate.
     pub(crate) fn begin(&self) {
-        self.0.set_style(style(BAR));
+        self.0.set_style(style(BAR).with_key("rate", write_rate));
         self.0.set_message("");
         self.0.reset();
     }
@@ -75,6 +76,13 @@ impl Progress {
 
 fn style(template: &str) -> ProgressStyle {
     ProgressStyle::with_template(template).expect("the template is valid")
+}
+
+/// Writes the mean rate, because the library's smoothed rate lags too much in a run of a few seconds.
+fn write_rate(state: &ProgressState, out: &mut dyn fmt::Write) {
+    let rate = state.pos() as f64 / state.elapsed().max(PAUSE).as_secs_f64();
+    // The library passes a buffer, which cannot fail.
+    let _ = write!(out, "{:.0}", HumanFloatCount(rate));
 }
 
 /// Returns a function that is cheap enough to call for each flight, because it calls `report` at
