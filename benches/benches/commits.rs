@@ -4,8 +4,6 @@
 //! `benches/slow-postgres` sets. The row `sqlite` runs if it is named or there is no URL.
 //! `DBOS_PYTHON` names an interpreter that has DBOS. `benches/all commits` runs everything, and
 //! RESULTS.md describes the method.
-//!
-//! It uses only the API of version 0.1.2, so that it can measure that too.
 #![allow(
     clippy::disallowed_methods,
     clippy::indexing_slicing,

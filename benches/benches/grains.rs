@@ -12,6 +12,7 @@
 
 use std::time::{Duration, Instant};
 
+use akt::Node;
 use akt::prelude::*;
 use tokio::sync::{mpsc, oneshot};
 
@@ -43,7 +44,8 @@ macro_rules! rate {
 }
 
 async fn round() -> Vec<(&'static str, f64)> {
-    let system = start();
+    let node = start().await;
+    let system = node.system();
     let (sender, mut requests) = mpsc::unbounded_channel::<oneshot::Sender<u64>>();
     tokio::spawn(async move {
         let mut counter = Counter(0);
@@ -79,27 +81,24 @@ async fn round() -> Vec<(&'static str, f64)> {
             rate!(|key| system.grain::<Counter>(key + 1000).add()),
         ),
     ];
-    system.shutdown().await;
+    node.shutdown().await;
     rows
 }
 
-fn start() -> ActorSystem {
-    let system = ActorSystem::new("bench").unwrap();
-    Grains::builder(&Cluster::single_node(&system))
-        .register::<Counter>()
-        .start()
-        .unwrap();
-    system
+async fn start() -> Node {
+    let builder = Node::builder("bench").read_env(false).handle_signals(false);
+    builder.grain::<Counter>().start().await.unwrap()
 }
 
 async fn idle_bytes() -> u64 {
-    let system = start();
+    let node = start().await;
+    let system = node.system();
     let before = akt_benches::resident_bytes();
     for key in 0..CALLS {
         system.grain::<Counter>(key).add().await.unwrap();
     }
     let bytes = (akt_benches::resident_bytes() - before) / CALLS;
-    system.shutdown().await;
+    node.shutdown().await;
     bytes
 }
 

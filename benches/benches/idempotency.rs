@@ -1,7 +1,7 @@
 //! The cost of idempotency keys, in writes and in activations.
 //!
 //! Runs on SQLite, and on PostgreSQL too under `.ci/services`. Prints the median of five
-//! interleaved rounds. It uses only the API of version 0.1.1, so that it can measure that too.
+//! interleaved rounds.
 #![allow(
     clippy::disallowed_methods,
     clippy::print_stdout,

@@ -18,6 +18,7 @@ use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 use akt::Node;
+use akt::node::NodeBuilder;
 use akt::prelude::*;
 use akt::projection::{Feed, Projection, ProjectionHandle};
 use tokio::sync::Notify;
@@ -62,9 +63,9 @@ fn now() -> f64 {
     START.elapsed().as_secs_f64()
 }
 
-async fn start(url: &str) -> Node {
+fn builder(url: &str) -> NodeBuilder {
     let builder = Node::builder("bench").read_env(false).handle_signals(false);
-    builder.store(url).grain::<Sensor>().start().await.unwrap()
+    builder.store(url)
 }
 
 /// Reads all events with a plain client, and returns the seconds that it took.
@@ -201,8 +202,10 @@ async fn write(node: &Node, limit: Option<f64>) -> f64 {
 async fn lag(writer: &Node, url: &str) {
     let peak = write(writer, None).await;
     println!("{peak:9.0} events/s, peak write rate");
-    // The second node learns of the writes only by polling the store.
-    for (name, reader) in [("same", writer.clone()), ("another", start(url).await)] {
+    // The second node learns of the writes only by polling the store. It hosts no sensors, because
+    // only one cluster on a store may host a kind.
+    let another = builder(url).start().await.unwrap();
+    for (name, reader) in [("same", writer.clone()), ("another", another)] {
         let lags = Arc::new(Mutex::new(Vec::new()));
         let handler_lags = Arc::clone(&lags);
         let projection = Projection::new(name, Feed::events::<Sensor>(), move |event, _| {
@@ -227,7 +230,7 @@ async fn lag(writer: &Node, url: &str) {
 
 async fn measure(name: &str, url: &str) {
     println!("{name}");
-    let node = start(url).await;
+    let node = builder(url).grain::<Sensor>().start().await.unwrap();
     catch_up(&node, url).await;
     lag(&node, url).await;
     node.shutdown().await;

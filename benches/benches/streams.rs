@@ -13,7 +13,6 @@ use std::future::ready;
 use std::hint::black_box;
 use std::time::Instant;
 
-use akt::base::limits::STREAM_BUFFER;
 use akt::prelude::*;
 use akt::stream::{Elements, Source, sink};
 use akt_benches::{median, per_second};
@@ -23,6 +22,9 @@ use tokio::sync::mpsc;
 
 #[global_allocator]
 static ALLOCATOR: Cap<System> = Cap::new(System, usize::MAX);
+
+/// The capacity of a buffer between two of akt's stages, which the channels get too.
+const STREAM_BUFFER: usize = 512;
 
 /// `black_box` keeps the compiler from replacing a pipeline with a formula.
 fn numbers(count: u64) -> impl Iterator<Item = u64> {
