@@ -95,21 +95,20 @@ impl Options {
         true
     }
 
-    /// `serde = false`, which turns off a behavior that is otherwise on.
-    pub(crate) fn opt_out(&mut self, key: &str, diagnostics: &mut Diagnostics) -> bool {
-        let Some(entry) = self.take(key) else {
-            return false;
-        };
-        let is_false = entry
-            .assigned()
-            .and_then(|value| syn::parse2::<LitBool>(value.clone()).ok())
-            .is_some_and(|literal| !literal.value);
-        if !is_false {
-            let text = format!("option `{key}` is on by default, and accepts only `false`");
-            let help = format!("remove it, or write `{key} = false`");
-            diagnostics.report(&Code::BAD_VALUE, &entry.key, text, help);
+    /// `serde`, or `serde = false`. Returns `None` if the option is absent.
+    pub(crate) fn switch(&mut self, key: &str, diagnostics: &mut Diagnostics) -> Option<bool> {
+        let entry = self.take(key)?;
+        if matches!(entry.value, Value::Flag) {
+            return Some(true);
         }
-        is_false
+        let literal = entry
+            .assigned()
+            .and_then(|value| syn::parse2::<LitBool>(value.clone()).ok());
+        if literal.is_none() {
+            let example = format!("{key} = false");
+            bad_value(&entry, "expects `true` or `false`", &example, diagnostics);
+        }
+        literal.map(|literal| literal.value)
     }
 
     /// Takes a flag and returns its token.

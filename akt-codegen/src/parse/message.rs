@@ -76,7 +76,7 @@ pub(super) fn with_options(
     let part = options.flag("part", diagnostics);
     let codec = codec(&mut options, &akt, diagnostics);
     let check = check(&mut options, diagnostics);
-    let ignores_serde = options.opt_out("serde", diagnostics);
+    let ignores_serde = options.switch("serde", diagnostics) == Some(false);
     let head = Head::read(item, "`#[message]`", diagnostics)?;
     let shape = match syn::parse2::<DeriveInput>(item.clone()) {
         Ok(input) => shape(&input, &akt, diagnostics),

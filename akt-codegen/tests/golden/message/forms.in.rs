@@ -24,5 +24,3 @@ pub struct Positions(#[cfg(unix)] u32, String);
 pub enum Variants {
     Some(u8, #[cfg_attr(all(), cfg(unix))] u16),
 }
-#[message(serde)]
-pub struct Followed(u8);

@@ -28,7 +28,7 @@ struct User {
     role: String,
 }
 
-#[message]
+#[message(serde)]
 #[derive(Serialize, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
 struct Id(u64);
 
