@@ -12,6 +12,7 @@ use akt_tests::support::Wait;
 use axum::response::sse::{Event, Sse};
 use axum::routing::get;
 use futures_util::StreamExt;
+use serde_json::json;
 
 use crate::http::client::reply;
 use crate::http::fixtures::{Account, Server, api, bare, host, member, runtime};
@@ -38,6 +39,8 @@ fn requests_finish_before_the_node_leaves() {
     kept_alive
         .write_all(b"POST /api/Probe/1%2Fa/wait HTTP/1.1\r\nHost: test\r\n\r\n")
         .unwrap();
+    let started = server.post("/Review/1/start", json!({ "pages": 1 }));
+    assert_eq!(started.status, 200);
     let polling = server.begin("GET", "/Review/1/result", &[], "");
     until("the handler runs", || {
         shared.started.load(Ordering::SeqCst) == 1

@@ -11,7 +11,7 @@ impl Account {
 }
 
 async fn spawn(node: &akt::Node) {
-    node.spawn(Account).await.unwrap();
+    node.spawn_global(Account).await.unwrap();
 }
 
 fn main() {}

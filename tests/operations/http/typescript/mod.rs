@@ -235,7 +235,7 @@ fn components_of_the_manual_follow_a_restart() {
     let first = server();
     let project = Project::new();
     project.write("client.js", &first.get("/client.js").body);
-    project.write("manual.md", &script("../../../docs/typescript.md"));
+    project.write("manual.md", &script("../../../../docs/typescript.md"));
     project.write("components.cjs", &script("components.cjs"));
     project.run("node components.cjs");
     let page = format!(

@@ -11,7 +11,7 @@
     clippy::non_minimal_cfg,
     clippy::assertions_on_constants
 )]
-use akt::actor::{Accepts, BehaviorState, MessageContext, Otherwise, Reply};
+use akt::actor::{Accepts, BehaviorState, MessageContext, Reply, WrongStatePolicy};
 use akt::prelude::*;
 
 /// Opens all doors.
@@ -134,21 +134,21 @@ fn works() {
     });
     assert_eq!(
         (manner.states, manner.otherwise),
-        (locked, Otherwise::Stash)
+        (locked, WrongStatePolicy::Stash)
     );
     let manner = of(P::Lock {
         __reply: Reply::none(),
     });
     assert_eq!(
         (manner.states, manner.otherwise),
-        (locked | open, Otherwise::Stash)
+        (locked | open, WrongStatePolicy::Stash)
     );
     let manner = of(P::Slam {
         __reply: Reply::none(),
     });
     assert_eq!(
         (manner.states, manner.otherwise),
-        (open, Otherwise::DeadLetter)
+        (open, WrongStatePolicy::DeadLetter)
     );
     assert_eq!(
         (manner.priority, manner.blocking, manner.reentrant),
@@ -173,6 +173,6 @@ fn works() {
         of(P::Plain {
             __reply: Reply::none()
         }),
-        akt::actor::Manner::PLAIN
+        akt::actor::HandlerOptions::PLAIN
     );
 }
