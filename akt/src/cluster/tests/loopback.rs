@@ -46,8 +46,9 @@ async fn assert_refused(builder: ClusterBuilder, remote: &Remote, old: SocketAdd
 async fn beside<T>(dial: impl AsyncFn(), work: impl Future<Output = T>) -> T {
     dial().await;
     let dialing = async {
+        let mut ticks = tokio::time::interval(INTERVAL);
         loop {
-            time::sleep(INTERVAL).await;
+            ticks.tick().await;
             dial().await;
         }
     };
@@ -89,7 +90,15 @@ async fn waiting_seeds_found_the_cluster_once_the_old_seed_stops() {
     let [first, second] = [remote(Transport::Udp).await, remote(Transport::Udp).await];
     let seeds = [first.local_addr(), second.local_addr(), old.addr];
     let stop = async {
-        time::sleep(INTERVAL * 10).await;
+        let is_refused = |remote: &Remote| remote.refusal(seeds[2]).is_some();
+        let both_are_refused = async {
+            let mut ticks = tokio::time::interval(INTERVAL);
+            while !(is_refused(&first) && is_refused(&second)) {
+                ticks.tick().await;
+            }
+        };
+        let refused = time::within(limits::JOIN_DEADLINE, both_are_refused).await;
+        assert!(refused.is_some());
         drop(old);
     };
     let (first, second, ()) = tokio::join!(

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::endpoint::{CLOSE_CODE, QuicEndpoint, Settings};
 use super::handshake::{hear, introduce};
 use crate::actor::AskFault;
-use crate::base::{limits, time};
+use crate::base::limits;
 use crate::dispatch::task;
 use crate::remote::node_id::client_addr;
 use crate::remote::proto::association::Why;
@@ -187,8 +187,8 @@ async fn old_member_that_stops_dialing_is_forgotten() {
     let old = OldPeer::start(Transport::Udp);
     old.dial(new.local_addr(), "shop").await;
     tokio::time::pause();
-    time::sleep(limits::REMOTE_BACKOFF_LAST).await;
+    tokio::time::advance(limits::REMOTE_BACKOFF_LAST).await;
     assert!(new.core.incompatible_member(&[]).is_some());
-    time::sleep(limits::REMOTE_BACKOFF_LAST * 2).await;
+    tokio::time::advance(limits::REMOTE_BACKOFF_LAST * 2).await;
     assert_eq!(new.core.incompatible_member(&[]), None);
 }
