@@ -159,7 +159,8 @@ pub fn workload(node: &Node) -> Workload<'_> {
     Workload {
         node,
         keys: KEYS,
-        reminder_delay: Duration::from_millis(1),
+        // A repeated round must have the arguments that the writer gave it.
+        reminder_delay: Duration::from_hours(1),
     }
 }
 
