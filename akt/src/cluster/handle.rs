@@ -288,7 +288,8 @@ impl Cluster {
     /// Returns the state of the control log as its leader reports it, or `None` if no feature has
     /// started the log.
     ///
-    /// # Errors Fails if no leader responds within 10 seconds.
+    /// # Errors
+    /// Fails if no leader responds within 10 seconds.
     pub async fn quorum(&self) -> Result<Option<Quorum>, NoQuorum> {
         self.control().quorum().await
     }
