@@ -50,7 +50,12 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
         return verbatim(diagnostics, item);
     };
     let archivable = validate::message::message(&model, &mut diagnostics);
+    validate::input::serde_is_not_bypassed(&model, &item, &mut diagnostics);
     let errors = diagnostics.finish();
+    item = expand::message::aliases::item(item, &model);
+    let serde_impls = (errors.is_none())
+        .then(|| expand::message::checks::wrap_serde_impls(&mut item, &model))
+        .flatten();
     let debug = expand::message::debug::replace_derive(&mut item, &model);
     let item = if let (true, Some(codec)) = (archivable, &model.codec) {
         let item = expand::message::serde::item(item, &model);
@@ -65,7 +70,7 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     // A non-`Send` field is already reported. Skip the impls, which would report it again.
     let impls = (archivable || validate::message::moves(&model))
         .then(|| expand::message::impls(&model, errors.is_none(), debug.is_some()));
-    quote!(#item #errors #impls #debug)
+    quote!(#item #errors #impls #serde_impls #debug)
 }
 
 /// Expands `#[actor]` on a struct or an enum.
@@ -100,6 +105,7 @@ fn finish_actor(
     };
     validate::actor::actor(&model, &mut diagnostics);
     validate::actor::indexes_need_a_grain(&model, &mut diagnostics);
+    validate::actor::durable_has_a_name(&model, &mut diagnostics);
     let item = match &mut model.durable {
         Some(durable) => {
             if let Some(ttl) = &durable.idempotency_ttl {

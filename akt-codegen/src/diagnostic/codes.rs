@@ -149,8 +149,8 @@ codes! {
         "Both set the handler's ID on the wire: `id` directly, and `name` through a hash. Keep \
          one of them."
     NOT_SENT "AKT0044" "attribute on an argument that is not sent"
-        "`#[default]`, `#[rename_from]` and `#[redact]` apply to message arguments. Remove them \
-         from context and `Reply` arguments."
+        "`#[default]`, `#[rename_from]`, `#[redact]` and `#[traced]` apply to message arguments. \
+         Remove them from context and `Reply` arguments."
     KEY_SHAPE "AKT0045" "grain key is a union"
         "A key is encoded as its fields in order, so it must be a struct or an enum."
     EMPTY_KEY "AKT0046" "grain key has no fields"
@@ -233,8 +233,8 @@ codes! {
         "Add a handler of the same name for each method of the protocols listed in \
          `#[handlers(…)]`."
     HANDLER_DIFFERS "AKT0083" "handler arguments do not match the protocol"
-        "The handler must take the same argument types as the protocol method, in the same order. \
-         The names may differ. Context and `Reply` arguments are not counted."
+        "The handler must take the same arguments as the protocol method. They are matched by name \
+         if all names agree, and otherwise by position. Context and `Reply` arguments are not counted."
     HANDLER_HIDDEN "AKT0084" "protocol handler is private or `local`"
         "Any holder of a protocol reference can call the handler, so it must be `pub`. If the \
          protocol is `remote`, the handler cannot be `local`."
@@ -247,15 +247,23 @@ codes! {
     FIRST_VERSION "AKT0090" "`from` without a version"
         "`from` converts from the previous version, and version 1 has none. Set `version = 2` or \
          higher."
-    CODEC_EVOLVES "AKT0091" "schema evolution options with a custom codec"
+    CODEC_EVOLVES "AKT0091" "option that conflicts with a codec"
         "`version`, `from`, `#[default]` and `#[rename_from]` apply only to akt's built-in \
-         serialization. Use the codec's own mechanism, such as `#[serde(default)]`."
+         serialization. Use the codec's own mechanism, such as `#[serde(default)]`. A codec would lose a \
+         field with `skip_serializing` or `skip_deserializing`, and a field with `codec = skip` also \
+         needs `#[serde(skip)]` if its type derives serde's traits."
     NAME_AGAIN "AKT0092" "`rename_from` name is already in use"
         "Nodes on different versions match fields, variants and arguments by both current and \
          former names, so a shared name is ambiguous. Choose a name that has not been used."
     VERSION_LEFT_OUT "AKT0093" "`from` skips a version"
         "Old values are upgraded one version at a time, so a gap would break callers on the \
          skipped version. Name the immediately preceding version in `from`."
+    TWO_DEFAULTS "AKT0094" "`#[default(…)]` with `#[derive(Default)]`"
+        "The derive ignores the attribute, so new values would get another default than older ones \
+         that lack the field. Implement `Default` by hand, or add `only_if_missing` if that is intended."
+    SERDE_BYPASSED "AKT0095" "a declaration would not apply to all input"
+        "akt gives serde the former names of `#[rename_from]`, so serde's derives must stand below \
+         `#[message]`. A `try_from` whose source type borrows needs a `check` that states its rule."
     DURABLE_SHAPE "AKT0100" "state cannot be stored"
         "A durable actor must be a struct, and its stored fields must be valid in a message. Mark \
          other fields `#[transient]`."
@@ -268,6 +276,9 @@ codes! {
     INVALID_INDEX "AKT0103" "invalid index"
         "Put `#[index]` on a named, stored field of a durable grain, or on a synchronous method that \
          takes only `&self` and returns an owned value."
+    NO_STORED_NAME "AKT0104" "durable type has no name"
+        "Data is stored under the type's `name`. A name that followed the package and the type would \
+         change in a refactoring, and leave the data behind."
     NOT_HTTP "AKT0110" "type cannot cross HTTP"
         "The arguments and the reply of a `#[handler(http)]` must be plain data. An actor reference \
          or a nested stream has no JSON form. Pass a grain's key instead of its reference."

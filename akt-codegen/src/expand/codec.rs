@@ -26,6 +26,14 @@ pub(crate) struct Coded<'a> {
 pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
     let (_, used, _) = model.generics.split_for_impl();
     let ident = &model.ident;
+    let (akt, ty) = (&model.akt, &codec.ty);
+    // `skip` declares that a field is no part of the value.
+    let skips = model.serde.iter().any(|option| option.key == "skip");
+    let codec = if codec.is_exact && !skips && model.generics.params.is_empty() {
+        quote!(#akt::Probed<#ty, { #akt::probe!(HAS_EQ, #ident) }, false>)
+    } else {
+        ty.clone()
+    };
     traits(&Coded {
         akt: &model.akt,
         conditions: &model.forwarded.conditions,
@@ -33,7 +41,7 @@ pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
         written: &generics(model),
         ty: &quote!(#ident #used),
         name: &model.wire_name,
-        codec: &codec.ty,
+        codec: &codec,
     })
 }
 

@@ -1,4 +1,4 @@
-//! Generates the `GrainKey` impl. Fields are encoded in order, and displayed separated by `/`.
+//! Generates the `GrainKey` impl. Fields are encoded in order, and `wire::key_text` joins their texts.
 //!
 //! The first field of an enum is the name of its variant, so reordering the variants keeps every grain.
 
@@ -16,6 +16,7 @@ pub(crate) fn grain_key(model: &GrainKey) -> TokenStream {
         return TokenStream::new();
     }
     let conditions = &model.forwarded.conditions;
+    let described = described(model);
     let (declared, used, clause) =
         generics::split(&generics::bounded(&model.generics, &quote!(#akt::GrainKey)));
     let Bodies {
@@ -27,10 +28,17 @@ pub(crate) fn grain_key(model: &GrainKey) -> TokenStream {
         Some(variants) if !variants.is_empty() => of_enum(akt, variants),
         _ => of_struct(akt, model.fields.as_deref().unwrap_or_default()),
     };
+    let Text {
+        is_compound,
+        whole_shown,
+        whole_parsed,
+    } = text(model);
+    let admitted = super::conversion::admit_key(model);
     quote! {
         #conditions
         #[automatically_derived]
         impl #declared #akt::GrainKey for #ident #used #clause {
+            const IS_COMPOUND: ::core::primitive::bool = #is_compound;
             fn encode_key(&self, __out: &mut #akt::KeyWriter) {
                 #encoded
             }
@@ -39,14 +47,49 @@ pub(crate) fn grain_key(model: &GrainKey) -> TokenStream {
             ) -> ::core::result::Result<Self, #akt::KeyError> {
                 #decoded
             }
+            fn describe_key(__shape: &mut #akt::KeyShape) {
+                #described
+            }
+            #admitted
             fn fmt_key(&self, __formatter: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
+                #whole_shown
+            }
+            fn parse_key(__text: &::core::primitive::str) -> ::core::option::Option<Self> {
+                #whole_parsed
+            }
+            fn write_fields(&self, __fields: &mut #akt::KeyFieldsWriter<'_, '_>) -> ::core::fmt::Result {
                 #shown
                 ::core::result::Result::Ok(())
             }
-            fn parse_key(__text: &::core::primitive::str) -> ::core::option::Option<Self> {
+            fn parse_fields(__fields: &mut #akt::KeyFields<'_>) -> ::core::option::Option<Self> {
                 #parsed
             }
         }
+    }
+}
+
+/// How the key is written on its own, and not as a part of another.
+struct Text {
+    is_compound: TokenStream,
+    whole_shown: TokenStream,
+    whole_parsed: TokenStream,
+}
+
+/// A struct with one field has the text of that field.
+fn text(model: &GrainKey) -> Text {
+    let akt = &model.akt;
+    if let Some([KeyField { member, ty, .. }]) = model.fields.as_deref() {
+        let key = at(ty.span(), quote!(<#ty as #akt::GrainKey>));
+        return Text {
+            is_compound: quote!(#key::IS_COMPOUND),
+            whole_shown: quote!(#key::fmt_key(&self.#member, __formatter)),
+            whole_parsed: quote!(::core::option::Option::Some(Self { #member: #key::parse_key(__text)? })),
+        };
+    }
+    Text {
+        is_compound: quote!(true),
+        whole_shown: quote!(#akt::GrainKey::write_fields(self, &mut #akt::KeyFieldsWriter::new(__formatter))),
+        whole_parsed: quote!(#akt::KeyFields::parse(__text)),
     }
 }
 
@@ -92,19 +135,13 @@ fn of_enum(akt: &TokenStream, variants: &[KeyVariant]) -> Bodies {
             quote!(#conditions #member: #local)
         });
         let pattern = quote!(#conditions Self::#ident { #(#bound),* });
-        let separator = if fields.is_empty() { "" } else { "/" };
-        let head = format!("{}{separator}", name.value());
         arms.encoded
             .extend(quote!(#pattern => { __out.sized(#name.as_bytes()); #encoded }));
         arms.decoded
             .extend(quote!(#conditions ::core::result::Result::Ok(#name) => #decoded,));
         arms.shown
-            .extend(quote!(#pattern => { __formatter.write_str(#head)?; #shown }));
-        arms.parsed.extend(if fields.is_empty() {
-            quote!(#conditions ::core::option::Option::None if __text == #name => ::core::option::Option::Some(Self::#ident {}),)
-        } else {
-            quote!(#conditions ::core::option::Option::Some((#name, __text)) => { #parsed })
-        });
+            .extend(quote!(#pattern => { __fields.field(&#name)?; #shown }));
+        arms.parsed.extend(quote!(#conditions #name => #parsed,));
     }
     let Bodies {
         encoded,
@@ -121,7 +158,7 @@ fn of_enum(akt: &TokenStream, variants: &[KeyVariant]) -> Bodies {
             }
         },
         shown: quote!(match self { #shown }),
-        parsed: quote!(match __text.split_once('/') { #parsed _ => ::core::option::Option::None }),
+        parsed: quote!(match __fields.field()?.as_str() { #parsed _ => ::core::option::Option::None }),
     }
 }
 
@@ -133,7 +170,6 @@ fn of_fields(
     value: impl Fn(usize, &KeyField) -> TokenStream,
 ) -> Bodies {
     let mut parts = Bodies::default();
-    let mut counted = TokenStream::new();
     for (index, field) in fields.iter().enumerate() {
         let KeyField {
             conditions,
@@ -149,28 +185,50 @@ fn of_fields(
         parts
             .decoded
             .extend(quote!(#conditions #member: #key::decode_key(__input)?,));
-        if index > 0 {
-            parts
-                .shown
-                .extend(quote!(#conditions __formatter.write_str("/")?;));
-        }
         parts
             .shown
-            .extend(quote!(#conditions #key::fmt_key(#value, __formatter)?;));
+            .extend(quote!(#conditions #key::write_fields(#value, __fields)?;));
         parts
             .parsed
-            .extend(quote!(#conditions #member: __fields.parse(#key::parse_key)?,));
-        counted.extend(quote!(#conditions (),));
+            .extend(quote!(#conditions #member: #key::parse_fields(__fields)?,));
     }
     let Bodies {
         decoded, parsed, ..
     } = &parts;
     Bodies {
         decoded: quote!(::core::result::Result::Ok(#constructor { #decoded })),
-        parsed: quote! {
-            let __fields = &mut #akt::KeyFields::new(__text, &[#counted]);
-            ::core::option::Option::Some(#constructor { #parsed })
-        },
+        parsed: quote!(::core::option::Option::Some(#constructor { #parsed })),
         ..parts
     }
+}
+
+/// Generates the body of `describe_key`, which names the type, its variants and its fields.
+fn described(model: &GrainKey) -> TokenStream {
+    let akt = &model.akt;
+    let of_field = |field: &KeyField| {
+        let conditions = &field.conditions;
+        let ty = &field.ty;
+        let key = at(ty.span(), quote!(<#ty as #akt::GrainKey>));
+        // The index of an unnamed field says nothing about its meaning.
+        let name = syn::parse2::<syn::Ident>(field.member.clone()).ok();
+        let name = name.map(|name| name.to_string()).into_iter();
+        quote! {
+            #(#conditions __shape.name(#name);)*
+            #conditions #key::describe_key(__shape);
+        }
+    };
+    let type_name = model.ident.to_string();
+    let mut body = quote!(__shape.name(#type_name););
+    body.extend(model.fields.iter().flatten().map(of_field));
+    if let Some(variants) = &model.variants {
+        for variant in variants {
+            let KeyVariant {
+                conditions, name, ..
+            } = variant;
+            let fields = variant.fields.iter().map(of_field);
+            body.extend(quote!(#conditions __shape.variant(#name, |__shape| { #(#fields)* });));
+        }
+        body.extend(quote!(__shape.end_variants();));
+    }
+    body
 }

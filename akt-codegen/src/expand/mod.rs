@@ -9,6 +9,7 @@ pub(crate) mod codec;
 mod collections;
 pub(crate) mod contract;
 pub(crate) mod contract_stub;
+mod conversion;
 mod durable;
 pub(crate) mod error_type;
 pub(crate) mod generics;

@@ -1,9 +1,10 @@
 //! A trait with `#[protocol]`, and an actor that implements one.
 
 use proc_macro2::{Ident, TokenStream};
+use syn::ext::IdentExt;
 use syn::{Generics, LitStr, Path, Token, Type};
 
-use crate::model::handlers::{Handler, Handlers};
+use crate::model::handlers::{Handler, Handlers, Parameter};
 
 pub(crate) struct Contract {
     pub(crate) vis: syn::Visibility,
@@ -47,6 +48,34 @@ pub(crate) struct Implementation {
     pub(crate) path: Path,
     pub(crate) contract: Contract,
     pub(crate) handlers: Handlers,
+}
+
+/// Returns the name by which an argument is matched. An unused argument has a leading underscore.
+pub(crate) fn matched_name(parameter: &Parameter) -> String {
+    let name = parameter.written.unraw().to_string();
+    name.trim_start_matches('_').to_owned()
+}
+
+/// Returns the position in `handler` of each argument of the protocol's `method`: by name if all names
+/// agree, and otherwise in order.
+pub(crate) fn argument_positions(method: &Handler, handler: &Handler) -> Vec<usize> {
+    let taken: Vec<String> = handler.method.sent().map(matched_name).collect();
+    let mut positions = Vec::new();
+    for name in method.method.sent().map(matched_name) {
+        match taken.iter().position(|other| *other == name) {
+            Some(position) if !positions.contains(&position) => positions.push(position),
+            _ => return (0..taken.len()).collect(),
+        }
+    }
+    positions
+}
+
+/// Returns the arguments of `handler`, in the order of the protocol's `method`.
+pub(crate) fn arguments_for<'a>(method: &Handler, handler: &'a Handler) -> Vec<&'a Parameter> {
+    let positions = argument_positions(method, handler).into_iter();
+    positions
+        .filter_map(|position| handler.method.sent().nth(position))
+        .collect()
 }
 
 impl Implementation {

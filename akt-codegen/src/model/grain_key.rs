@@ -3,6 +3,7 @@
 use proc_macro2::{Ident, TokenStream};
 use syn::{Generics, LitStr, Type};
 
+use crate::model::conversion::Conversion;
 use crate::model::item::{ForwardedAttrs, ItemKind};
 
 pub(crate) struct GrainKey {
@@ -12,6 +13,7 @@ pub(crate) struct GrainKey {
     pub(crate) keyword: ItemKind,
     pub(crate) ident: Ident,
     pub(crate) generics: Generics,
+    pub(crate) conversion: Option<Conversion>,
     /// `None` if the item is not a struct.
     pub(crate) fields: Option<Vec<KeyField>>,
     /// `None` if the item is not an enum.

@@ -3,8 +3,9 @@
 use proc_macro2::{Ident, TokenStream};
 use syn::{Attribute, Expr, Generics, LitStr, Path, Type};
 
+use crate::model::conversion::Conversion;
 use crate::model::item::{ForwardedAttrs, ItemKind};
-use crate::model::serde::SerdeOption;
+use crate::model::serde::{SerdeOmission, SerdeOption};
 use crate::model::via::Via;
 
 pub(crate) struct Message {
@@ -35,6 +36,7 @@ pub(crate) struct Message {
     /// `check = Percent::validate`
     pub(crate) check: Option<Path>,
     pub(crate) serde: Vec<SerdeOption>,
+    pub(crate) conversion: Option<Conversion>,
     /// A derive above the attribute is not visible.
     pub(crate) derives_default: bool,
     pub(crate) shape: Shape,
@@ -54,6 +56,8 @@ pub(crate) enum Comparison {
 pub(crate) struct Codec {
     /// The `codec` token.
     pub(crate) key: Ident,
+    /// The codec is `json` or `cbor`. One of the program's own may be meant to round a value.
+    pub(crate) is_exact: bool,
     /// The built-in or user-defined codec type.
     pub(crate) ty: TokenStream,
 }
@@ -112,6 +116,7 @@ pub(crate) struct Field {
     pub(crate) is_skipped: bool,
     /// `#[redact]`
     pub(crate) is_redacted: bool,
+    pub(crate) serde: SerdeOmission,
     /// Helper attributes that failed to parse.
     pub(crate) unread: Vec<Attribute>,
     pub(crate) ty: Type,
@@ -149,14 +154,22 @@ impl Field {
         self.name.starts_with(|first: char| first.is_ascii_digit())
     }
 
+    /// Returns `true` if logs, spans and operators' tools do not show the field.
+    pub(crate) fn is_hidden(&self) -> bool {
+        self.is_redacted || self.serde.is_secret
+    }
+
     /// Returns the current and former names, formatted by [`names`].
     ///
-    /// A redacted field has one more, which tools that lack the type recognize. It includes the
+    /// A hidden field has one more, which tools that lack the type recognize. It includes the
     /// field's own name, because two fields that share a name are taken for each other.
+    /// The one for `skip_serializing` differs, because comparisons leave it out.
     pub(crate) fn names(&self) -> String {
         let names = names(&self.name, &self.earlier);
         if self.is_redacted {
             format!("{names}|akt.redacted.{}", self.name)
+        } else if self.serde.is_secret {
+            format!("{names}|akt.redacted.serde.{}", self.name)
         } else {
             names
         }
@@ -176,7 +189,11 @@ pub(crate) enum FieldDefault {
     /// `#[default]`, which uses `Default::default`.
     OfType,
     /// `#[default(5)]`
-    Value(Box<Expr>),
+    Value {
+        value: Box<Expr>,
+        /// `only_if_missing`: new values may have another default.
+        is_only_if_missing: bool,
+    },
 }
 
 impl Message {
@@ -185,8 +202,14 @@ impl Message {
         self.version.unwrap_or(1)
     }
 
-    pub(crate) fn has_redacted_field(&self) -> bool {
-        self.fields().iter().any(|field| field.is_redacted)
+    pub(crate) fn has_hidden_field(&self) -> bool {
+        self.fields().iter().any(|field| field.is_hidden())
+    }
+
+    /// Returns an option of the type itself, and not of a field or variant.
+    pub(crate) fn serde_option(&self, key: &str) -> Option<&SerdeOption> {
+        let mut options = self.serde.iter();
+        options.find(|it| it.key == key && it.variant.is_empty() && it.field.is_empty())
     }
 
     pub(crate) fn fields(&self) -> Vec<&Field> {

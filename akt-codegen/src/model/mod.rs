@@ -5,6 +5,7 @@
 
 pub(crate) mod actor;
 pub(crate) mod contract;
+pub(crate) mod conversion;
 pub(crate) mod grain_key;
 pub(crate) mod handlers;
 pub(crate) mod index;

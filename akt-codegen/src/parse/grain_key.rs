@@ -44,6 +44,7 @@ pub(crate) fn grain_key(item: &TokenStream, diagnostics: &mut Diagnostics) -> Op
         keyword: head.keyword,
         ident: head.ident,
         generics: head.generics,
+        conversion: super::conversion::conversion(item, &super::serde::options(item, false)),
         fields,
         variants,
     })

@@ -3,6 +3,7 @@
 use proc_macro2::{Delimiter, Group, Ident, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::ext::IdentExt;
+use syn::parse::ParseStream;
 use syn::spanned::Spanned;
 use syn::{
     Attribute, Data, DeriveInput, Fields, Generics, Index, LitStr, Meta, MetaNameValue, Path, Type,
@@ -21,7 +22,7 @@ use crate::parse::attributes::{earlier_names, strip_named};
 use crate::parse::head::{Head, expected};
 use crate::parse::self_type;
 use crate::parse::status::status;
-use crate::parse::surrogate::{Scope, is_serde_option, lenient_surrogate, surrogate};
+use crate::parse::surrogate::{Scope, is_serde_option, lenient_surrogate, surrogate, trait_probes};
 use crate::span::{around, at, item_of};
 use crate::syntax::{mentions, peeled};
 
@@ -94,6 +95,8 @@ pub(super) fn with_options(
             Shape::Unknown
         }
     };
+    let serde = super::serde::options(item, ignores_serde);
+    let conversion = super::conversion::conversion(item, &serde);
     Some(Message {
         akt,
         forwarded: ForwardedAttrs::from(&head.attributes).allow_deprecated(item),
@@ -108,7 +111,8 @@ pub(super) fn with_options(
         part,
         codec,
         check,
-        serde: super::serde::options(item, ignores_serde),
+        serde,
+        conversion: conversion.filter(|_| !ignores_serde),
         derives_default: has(&listed(&head, "derive"), "Default"),
         ident: head.ident,
         generics: head.generics,
@@ -204,7 +208,15 @@ fn codec(options: &mut Options, akt: &TokenStream, diagnostics: &mut Diagnostics
         return None;
     };
     let ty = codec_type(&path, akt);
-    Some(Codec { key: entry.key, ty })
+    Some(Codec {
+        key: entry.key,
+        is_exact: is_exact_codec(&path),
+        ty,
+    })
+}
+
+fn is_exact_codec(path: &Path) -> bool {
+    path.is_ident("json") || path.is_ident("cbor")
 }
 
 fn codec_type(path: &Path, akt: &TokenStream) -> TokenStream {
@@ -277,6 +289,19 @@ struct HelperAttrs {
     unread: Vec<Attribute>,
 }
 
+/// Parses `5` or `5, only_if_missing`.
+fn default_value(input: ParseStream<'_>) -> syn::Result<FieldDefault> {
+    let value = Box::new(input.parse()?);
+    let is_only_if_missing = input.parse::<Option<syn::Token![,]>>()?.is_some();
+    if is_only_if_missing && input.parse::<Ident>()? != "only_if_missing" {
+        return Err(input.error("unknown option"));
+    }
+    Ok(FieldDefault::Value {
+        value,
+        is_only_if_missing,
+    })
+}
+
 /// Parses the helper attributes listed in `ours`.
 fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
     let mut declared = HelperAttrs::default();
@@ -289,8 +314,8 @@ fn declared(attributes: &[Attribute], ours: &[&str]) -> HelperAttrs {
         } else if attribute.path().is_ident("default") && ours.contains(&"default") {
             match &attribute.meta {
                 Meta::Path(_) => declared.default = Some(FieldDefault::OfType),
-                Meta::List(list) => match list.parse_args() {
-                    Ok(value) => declared.default = Some(FieldDefault::Value(Box::new(value))),
+                Meta::List(list) => match list.parse_args_with(default_value) {
+                    Ok(value) => declared.default = Some(value),
                     Err(_) => declared.unread.push(attribute.clone()),
                 },
                 Meta::NameValue(_) => declared.unread.push(attribute.clone()),
@@ -399,6 +424,7 @@ fn fields(
             Writer::Type
         };
         let is_skipped = codec.as_ref().is_some_and(|path| path.is_ident("skip"));
+        let is_exact = codec.as_ref().is_some_and(is_exact_codec);
         let codec = codec.map(|path| codec_type(&path, akt));
         // The codec hides the `Option` from the schema, which would otherwise supply `None`.
         let is_optional =
@@ -411,8 +437,15 @@ fn fields(
             generics,
             via: &via,
         };
+        let probed = codec.as_ref().map(|codec| {
+            if is_skipped {
+                return codec.clone();
+            }
+            let traits = trait_probes(&ty, scope, is_exact);
+            quote!(#akt::Probed<#codec, #traits>)
+        });
         // rkyv accepts one wrapper per field, and the user's own type may have a foreign name.
-        let surrogate = field_surrogate(&ty, codec.as_ref(), scope, status)
+        let surrogate = field_surrogate(&ty, probed.as_ref(), scope, status)
             .filter(|_| codec.is_some() || !has_option("with"));
         let described_ty = match &surrogate {
             Some(surrogate) => item_of(surrogate, &quote!(Sent)),
@@ -432,6 +465,7 @@ fn fields(
             is_option: is_option(&field.ty),
             is_skipped,
             is_redacted,
+            serde: super::serde::omission(&field.attrs, &owner.attrs),
             unread,
             described_ty,
             writer,

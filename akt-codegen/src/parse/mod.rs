@@ -6,6 +6,7 @@ pub(crate) mod actor;
 pub(crate) mod args;
 pub(crate) mod attributes;
 pub(crate) mod contract;
+mod conversion;
 pub(crate) mod durable;
 pub(crate) mod grain_key;
 pub(crate) mod handlers;

@@ -86,6 +86,21 @@ pub(crate) fn stand_in_arguments(ty: &Type, scope: Scope<'_>) -> Option<TokenStr
     Some(quote!(#adapter, { #(#probes)||* }))
 }
 
+/// Returns the constants that say whether a type is compared with what is read back, and whether it is a
+/// wire type, which may have checks.
+pub(crate) fn trait_probes(ty: &dyn ToTokens, scope: Scope<'_>, compares: bool) -> TokenStream {
+    let akt = scope.akt;
+    if Search::new(scope).is_generic(ty) {
+        return quote!(false, false);
+    }
+    let has_eq = if compares {
+        quote!({ #akt::probe!(HAS_EQ, #ty) })
+    } else {
+        quote!(false)
+    };
+    quote!(#has_eq, { #akt::probe!(HAS_SCHEMA, #ty) })
+}
+
 /// Returns `true` for an `Option` that serde writes as a whole. Its schema then hides the `Option`, and
 /// so does not supply `None` for a missing value.
 pub(crate) fn is_serde_option(ty: &Type, via: &[Via]) -> bool {
@@ -244,6 +259,7 @@ impl<'a> Search<'a> {
     /// Returns the adapter that `via(…)` selects.
     fn declared(&mut self, path: &TypePath, way: &Way) -> Option<TokenStream> {
         let akt = self.scope.akt;
+        let traits = trait_probes(path, self.scope, true);
         let arguments = arguments(path);
         let mut part = |index: usize| match arguments.get(index).copied().map(peeled) {
             // `SmallVec<[T; 4]>`
@@ -252,8 +268,8 @@ impl<'a> Search<'a> {
             None => quote!(#akt::Leaf<false>),
         };
         let adapter = match way {
-            Way::Text => quote!(#akt::ViaText),
-            Way::Serde => quote!(#akt::ViaSerde),
+            Way::Text => quote!(#akt::ViaText<#traits>),
+            Way::Serde => quote!(#akt::ViaSerde<#traits>),
             Way::List | Way::Set => {
                 let item = part(0);
                 let is_set = matches!(way, Way::Set);

@@ -1,7 +1,7 @@
 //! Validates an actor's handlers against its protocols. Type equality is left to rustc.
 
 use crate::diagnostic::{Code, Diagnostics, nearest, source};
-use crate::model::contract::Implementation;
+use crate::model::contract::{Implementation, arguments_for, matched_name};
 use crate::model::handlers::{BorrowKind, Handler, Parameter};
 use crate::parse::attributes::if_none;
 use crate::validate::signature::with_receiver;
@@ -68,6 +68,7 @@ fn takes_the_same(
     let wanted = declared.method.sent().count();
     let taken = handler.method.sent().count();
     if wanted == taken {
+        names_are_not_crossed(model, declared, handler, diagnostics);
         return borrows_the_same(model, declared, handler, diagnostics);
     }
     let name = &declared.name;
@@ -84,6 +85,28 @@ fn takes_the_same(
     );
 }
 
+/// Reports an argument that would get the value of another one than the protocol's of its name.
+fn names_are_not_crossed(
+    model: &Implementation,
+    declared: &Handler,
+    handler: &Handler,
+    diagnostics: &mut Diagnostics,
+) {
+    let wanted: Vec<String> = declared.method.sent().map(matched_name).collect();
+    for (wanted_here, taken) in wanted.iter().zip(arguments_for(declared, handler)) {
+        let name = matched_name(taken);
+        if name != *wanted_here && !name.is_empty() && wanted.contains(&name) {
+            let protocol = source(&model.path);
+            diagnostics.report(
+                &Code::HANDLER_DIFFERS,
+                &taken.written,
+                format!("`{name}` would get the value that `{protocol}` calls `{wanted_here}`"),
+                format!("write `{}`", written(declared)),
+            );
+        }
+    }
+}
+
 /// Reports mismatched borrows, for which rustc's error would name internal wrapper types.
 fn borrows_the_same(
     model: &Implementation,
@@ -91,7 +114,7 @@ fn borrows_the_same(
     handler: &Handler,
     diagnostics: &mut Diagnostics,
 ) {
-    for (wanted, taken) in declared.method.sent().zip(handler.method.sent()) {
+    for (wanted, taken) in declared.method.sent().zip(arguments_for(declared, handler)) {
         if !borrows_match(wanted, taken) {
             let declares = source(&wanted.ty);
             let takes = source(&taken.ty);

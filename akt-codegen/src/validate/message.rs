@@ -18,10 +18,12 @@ pub(crate) fn message(model: &Message, diagnostics: &mut Diagnostics) -> bool {
     check_name(model.name.as_ref(), diagnostics);
     comes_from_an_earlier_version(model, diagnostics);
     codec_has_no_evolution(model, diagnostics);
+    super::serde::keeps_every_field(model, diagnostics);
     attributes_are_read(model, diagnostics);
     names_are_known(model, diagnostics);
     dropped_fields_are_gone(model, diagnostics);
     positions_are_fixed(model, diagnostics);
+    super::input::defaults_agree(model, diagnostics);
     let before = diagnostics.count();
     is_no_union(model, diagnostics);
     has_a_value(model, diagnostics);
@@ -44,6 +46,7 @@ pub(crate) fn stored_state(model: &mut Message, diagnostics: &mut Diagnostics) {
     names_are_known(model, diagnostics);
     dropped_fields_are_gone(model, diagnostics);
     positions_are_fixed(model, diagnostics);
+    super::input::defaults_agree(model, diagnostics);
     let Shape::Struct(fields) = &mut model.shape else {
         return;
     };
@@ -92,7 +95,7 @@ fn comes_from_an_earlier_version(model: &Message, diagnostics: &mut Diagnostics)
 /// Rejects schema evolution options on a message with a custom codec.
 fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
     let Some(codec) = &model.codec else { return };
-    if model.has_redacted_field() {
+    if model.fields().iter().any(|field| field.is_redacted) {
         diagnostics.report(
             &Code::CODEC_EVOLVES,
             &codec.key,

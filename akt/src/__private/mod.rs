@@ -29,7 +29,7 @@ pub use crate::actor::{
     inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried, unwritten,
 };
 pub use crate::actor::{DeclaredGrain, GrainProtocol, ListedPart, RequiresListed};
-pub use crate::actor::{FailingReply, FailureProbe, NeverFails, watch_failure};
+pub use crate::actor::{FailingReply, FailureProbe, NeverFails, Reading, watch_failure};
 #[cfg(feature = "persistence")]
 pub use crate::actor::{StoredSchema, StoredState};
 pub use crate::base::limits::GRAIN_IDLE;
@@ -58,11 +58,16 @@ pub use crate::system::block_on;
 pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
     CodedResolver, Directly, ForeignProbe, GenericField, GrainKey, HashKey, Json, KeyError,
-    KeyFields, KeyReader, KeyWriter, Leaf, Lends, Lent, MessageCodec, Method, MethodId, NamedError,
-    NamedReader, NamedWriter, NotForeign, NotRead, NotSerde, NotTime, NotTravelling, Offered,
-    Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter, SerdeProbe, SkipCodec, StandIn,
-    TimeProbe, TravelProbe, ViaCodec, assert_protocol_apart, assert_unique_methods, describe_coded,
-    part_by, part_of, put_coded, resolve_coded, serialize_coded, stored_part_of, take_coded, text,
+    KeyFields, KeyFieldsWriter, KeyReader, KeyShape, KeyWriter, Leaf, Lends, Lent, MessageCodec,
+    Method, MethodId, NamedError, NamedReader, NamedWriter, NotForeign, NotRead, NotSerde, NotTime,
+    NotTravelling, Offered, Offers, OrdKey, Protobuf, RequiresSchema, Schema, SchemaWriter,
+    SerdeProbe, SkipCodec, StandIn, TimeProbe, TravelProbe, ViaCodec, assert_protocol_apart,
+    assert_unique_methods, describe_coded, part_by, part_of, put_coded, resolve_coded,
+    serialize_coded, stored_part_of, take_coded, text,
+};
+pub use crate::wire::{
+    CheckProbe, ConvertsBack, NotChecked, Probed, check_serialized, convert, copy_message,
+    normalize_key,
 };
 pub use crate::wire::{
     Either, ErrorProbe, Failure, NotAnError, Unserializable, ViaList, ViaMap, ViaSerde, ViaText,
@@ -93,6 +98,17 @@ macro_rules! __probe {
     }};
 }
 pub use __probe as probe;
+
+/// Evaluates a constant of [`CheckProbe`].
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __check_probe {
+    ($constant:ident, $ty:ty) => {{
+        use $crate::__private::NotChecked as _;
+        $crate::__private::CheckProbe::<$ty>::$constant
+    }};
+}
+pub use __check_probe as check_probe;
 
 /// Evaluates to a constant that is `true` if the type is `std::time::SystemTime`.
 #[doc(hidden)]

@@ -67,14 +67,19 @@ impl Host {
         self.refuse_call(key, SendFault::Unauthorized, call);
     }
 
-    /// Returns the text of a key for a policy, or `None` if the key is invalid or its text ambiguous.
+    /// Returns the text of a key for a policy, or `None` if the key is invalid.
     pub(super) fn policy_key(&self, key: &[u8]) -> Option<String> {
-        let text = (self.vtable.decode_key)(key).ok()?.to_string();
-        // `("a/b", "c")` has the text of `("a", "b/c")`, and must not get its permissions.
-        let parsed = (self.vtable.parse_key)(&text);
-        let parsed = parsed.and_then(|parsed| parsed.encode().ok());
-        let is_ambiguous = parsed.is_some_and(|parsed| parsed.as_slice() != key);
-        (!is_ambiguous).then_some(text)
+        Some((self.vtable.decode_key)(key).ok()?.to_string())
+    }
+
+    /// Runs the checks of the key's type, if the call comes from outside the cluster.
+    #[inline]
+    fn check_key(&self, key: &[u8], call: &InboundCall) -> Result<(), AskFault> {
+        if !call.is_from_outside() {
+            return Ok(());
+        }
+        (self.vtable.check_key)(key)
+            .map_err(|reason| AskFault::Decode(format!("the grain's key: {reason}").into()))
     }
 
     /// Accepts a serialized call, or returns it if the mailbox reports backpressure.
@@ -89,6 +94,10 @@ impl Host {
         }
         if !self.permits(key, &call) {
             self.deny(key, call);
+            return None;
+        }
+        if let Err(fault) = self.check_key(key, &call) {
+            call.refuse(fault);
             return None;
         }
         if self.refuses_call(key, &call) {
@@ -226,6 +235,10 @@ impl LocalGrain for CachedEntry {
         // The policy depends on the method and the caller, so it applies to every call.
         if !self.host.permits(key, &call) {
             self.host.deny(key, call);
+            return Ok(());
+        }
+        if let Err(fault) = self.host.check_key(key, &call) {
+            call.refuse(fault);
             return Ok(());
         }
         self.host.offer_call(&self.entry, key, call)

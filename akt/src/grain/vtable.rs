@@ -57,6 +57,8 @@ pub(super) struct KindVTable {
     pub(super) method_name: fn(MethodId) -> Option<&'static str>,
     pub(super) private: &'static [PrivateMethod],
     pub(super) decode_key: fn(&[u8]) -> Result<BoxedKey, KeyError>,
+    /// Refuses a key from outside that its type refuses or would normalize.
+    pub(super) check_key: fn(&[u8]) -> Result<(), String>,
     pub(super) parse_key: fn(&str) -> Option<BoxedKey>,
     /// `None` if the grain implements no protocol.
     pub(super) protocols: Option<HostedProtocols>,
@@ -86,6 +88,7 @@ impl KindVTable {
             method_name: method_name::<C::Messages>,
             private: C::Messages::PRIVATE,
             decode_key: KeyOf::<C>::decode,
+            check_key: KeyOf::<C>::check,
             parse_key: KeyOf::<C>::parse,
             protocols: None,
         }
@@ -131,6 +134,19 @@ pub(super) struct KeyOf<G: Callee>(pub(super) G::Key);
 impl<G: Callee> KeyOf<G> {
     fn decode(bytes: &[u8]) -> Result<BoxedKey, KeyError> {
         Ok(Box::new(Self(KeyBytes::decode(bytes)?)))
+    }
+
+    fn check(bytes: &[u8]) -> Result<(), String> {
+        // Bytes that are no key at all are refused where the grain is looked up.
+        let Ok(sent) = KeyBytes::decode::<G::Key>(bytes) else {
+            return Ok(());
+        };
+        let mut admitted = sent.clone();
+        admitted.admit_key()?;
+        if admitted != sent {
+            return Err(crate::wire::NOT_NORMAL.to_owned());
+        }
+        Ok(())
     }
 
     fn parse(text: &str) -> Option<BoxedKey> {

@@ -18,8 +18,9 @@ use crate::actor::MessageContext;
 use crate::grain::EarlyRefusal;
 use crate::persistence::key_alias::KeyNotes;
 use crate::system::ActorSystem;
+use crate::wire::inspect::describe;
 use crate::wire::json::{Fields, Integer, Shape};
-use crate::wire::{AlignedBuffer, GrainKey, KeyBytes, NamedError, Wire, check_input};
+use crate::wire::{AlignedBuffer, Causes, GrainKey, KeyBytes, NamedError, Wire, check_input};
 
 /// The argument that makes a stream resumable. The `Last-Event-ID` header replaces it.
 pub(super) const LAST_EVENT_ID: &str = "last_event_id";
@@ -38,6 +39,7 @@ const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC
 pub(super) struct Kind {
     pub(super) name: &'static str,
     pub(super) key: Shape,
+    pub(super) has_compound_key: bool,
     /// Checks a key, and returns the one spelling that a policy sees.
     pub(super) canonical_key: fn(&str) -> Option<String>,
     pub(super) operations: BTreeMap<Arc<str>, Operation>,
@@ -67,12 +69,15 @@ impl Kind {
             other => Integer::named(other).map_or(Shape::Text(None), Shape::Integer),
         };
         let canonical_key = |text: &str| {
-            let key = K::parse_key(text).filter(|key| KeyBytes::of(key).is_ok())?;
+            let mut key = K::parse_key(text)?;
+            key.admit_key().ok()?;
+            KeyBytes::of(&key).ok()?;
             Some(fmt::from_fn(|f| key.fmt_key(f)).to_string())
         };
         Self {
             name,
             key,
+            has_compound_key: K::IS_COMPOUND,
             canonical_key,
             operations: BTreeMap::new(),
             aliases: BTreeMap::new(),
@@ -256,7 +261,25 @@ pub(crate) enum Item {
     Gap { first: u64, last: u64 },
 }
 
+/// Encodes a value for a client. Every reply, event, view and broadcast passes through here.
 pub(super) fn encode(value: &impl Wire) -> Result<AlignedBuffer, Problem> {
+    refuse_exposed_cause(encode_with_causes(value)?)
+}
+
+/// Logs a value instead of sending it, if its JSON would contain an internal error.
+pub(super) fn refuse_exposed_cause(value: AlignedBuffer) -> Result<AlignedBuffer, Problem> {
+    if value.causes != Causes::Exposed {
+        return Ok(value);
+    }
+    Err(Problem::internal(format_args!(
+        "the response contains an internal error; return it as the handler's `Err`, or replace it \
+         with a variant that clients may see: {}",
+        describe(value.as_slice())
+    )))
+}
+
+/// Encodes a value that may not be sent until its causes have been examined.
+pub(super) fn encode_with_causes(value: &impl Wire) -> Result<AlignedBuffer, Problem> {
     let mut out = AlignedBuffer::new();
     value
         .encode_named(None, &mut out)

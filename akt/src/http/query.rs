@@ -85,7 +85,7 @@ impl Parameter<'_> {
         };
         // Only a type's own serde code knows whether it reads a string.
         let json = if shapes.follows_serde(item, Direction::Input) {
-            self.spell_as_accepted([Spelling::Unquoted, Spelling::Json])
+            self.spell_for_serde()
         } else if matches!(shapes.resolve(item), Shape::Json) {
             self.spell_as_accepted([Spelling::Json, Spelling::Unquoted])
         } else if shapes.is_string(item) {
@@ -96,16 +96,47 @@ impl Parameter<'_> {
         json.map(Some)
     }
 
+    /// A type that accepts both `42` and `"42"` gets each as it is written, as in a body. Any other text
+    /// is a string if the type accepts that, so that it keeps its quotes and its digits.
+    fn spell_for_serde(&self) -> Result<String, Problem> {
+        let is_list = matches!(self.shape, Shape::List(..));
+        let enclose = |items: &str| {
+            if is_list {
+                format!("[{items}]")
+            } else {
+                items.to_owned()
+            }
+        };
+        let is_accepted_literal = |text: &str| {
+            let unquoted = text.strip_prefix('"').and_then(|it| it.strip_suffix('"'));
+            let literal = unquoted.unwrap_or(text);
+            is_literal(literal) && self.is_accepted(&enclose(literal))
+        };
+        let items = self.texts.iter().map(|&text| {
+            if is_accepted_literal(text) {
+                text.to_owned()
+            } else {
+                Value::from(text).to_string()
+            }
+        });
+        let json = enclose(&Vec::from_iter(items).join(","));
+        if (is_list || self.texts.len() == 1) && self.is_accepted(&json) {
+            return Ok(json);
+        }
+        self.spell_as_accepted([Spelling::Unquoted, Spelling::Json])
+    }
+
+    fn is_accepted(&self, json: &str) -> bool {
+        let encoded = self.shapes.parse(&self.argument.shape, Json::new(json));
+        encoded.is_ok_and(|encoded| (self.argument.accepts)(&encoded))
+    }
+
     /// Uses the first spelling that the argument's type accepts. If it accepts none, the caller reports the
     /// type's error.
     fn spell_as_accepted(&self, spellings: [Spelling; 2]) -> Result<String, Problem> {
-        let is_accepted = |json: &String| {
-            let encoded = self.shapes.parse(&self.argument.shape, Json::new(json));
-            encoded.is_ok_and(|encoded| (self.argument.accepts)(&encoded))
-        };
         let candidates = spellings.into_iter();
         let mut candidates = candidates.filter_map(|spelling| self.spell(spelling).ok());
-        match candidates.find(is_accepted) {
+        match candidates.find(|json| self.is_accepted(json)) {
             Some(json) => Ok(json),
             None => (self.spell(Spelling::Json)).or_else(|_| self.spell(Spelling::Unquoted)),
         }
@@ -129,6 +160,15 @@ impl Parameter<'_> {
             _ => Err(Problem::invalid(name, "the parameter is repeated")),
         }
     }
+}
+
+/// Returns `true` for JSON that is no string, and that parsing does not change as it would `1.50`.
+fn is_literal(text: &str) -> bool {
+    if parse_json("", text.as_bytes()).is_err() || text.trim_start().starts_with('"') {
+        return false;
+    }
+    let number = serde_json::from_str::<serde_json::Number>(text).ok();
+    number.is_none_or(|number| number.to_string() == text)
 }
 
 /// Reads a list that is written as one JSON array. The types must match too, because a single element

@@ -1,15 +1,18 @@
-//! Warns of the serde declarations and renames that have no effect on the JSON of a route.
+//! Refuses the types whose skipped fields a route would carry, and warns of other serde declarations and renames that have no effect on the JSON of a route.
 
 use std::collections::BTreeSet;
 
 use parking_lot::Mutex;
 
 use super::Api;
+use super::problem::Problem;
+use super::response::not_plain_data;
 use crate::wire::WireType;
 use crate::wire::json::{Direction, Shape, Shapes};
 
 impl Api {
-    pub(super) fn warn_of_ignored_serde(&self) {
+    #[allow(clippy::panic, reason = "a programming error, found at startup")]
+    pub(super) fn review_serde(&self) {
         let mut inputs = Vec::new();
         let mut outputs = Vec::new();
         for kind in self.kinds.values() {
@@ -20,8 +23,12 @@ impl Api {
             }
             outputs.extend(kind.broadcasts.values().map(|broadcast| &broadcast.item));
         }
-        warn_of_ignored(&self.shapes, inputs, Direction::Input);
-        warn_of_ignored(&self.shapes, outputs, Direction::Output);
+        for (roots, direction) in [(inputs, Direction::Input), (outputs, Direction::Output)] {
+            if let Err(reason) = self.shapes.check_skipped_items(roots.clone(), direction) {
+                panic!("{reason}");
+            }
+            warn_of_ignored(&self.shapes, roots, direction);
+        }
     }
 }
 
@@ -32,14 +39,17 @@ pub(super) struct RouteShape {
 }
 
 impl RouteShape {
-    /// Fails with the name of a part that has no JSON form.
-    pub(super) fn of(ty: WireType, direction: Direction) -> Result<Self, &'static str> {
+    /// Fails if a part has no JSON form, or if that form would carry a field that serde skips.
+    pub(super) fn of(ty: WireType, direction: Direction) -> Result<Self, Problem> {
         /// An API does not know the types of its hand-written routes at startup, so each is reviewed when it is
         /// first used. This has a few entries for each type in the program.
         static REVIEWED: Mutex<BTreeSet<(&str, Direction)>> = Mutex::new(BTreeSet::new());
 
         let mut shapes = Shapes::default();
-        let root = shapes.add(ty)?;
+        let root = shapes.add(ty).map_err(not_plain_data)?;
+        let checked = shapes.check_skipped_items(vec![&root], direction);
+        checked.map_err(Problem::internal)?;
+
         let is_first_use = REVIEWED.lock().insert((ty.rust_name, direction));
         if is_first_use {
             warn_of_ignored(&shapes, vec![&root], direction);
@@ -53,15 +63,6 @@ fn warn_of_ignored(shapes: &Shapes, roots: Vec<&Shape>, direction: Direction) {
         Direction::Input => ("requests", "Deserialize"),
         Direction::Output => ("responses", "Serialize"),
     };
-    if direction == Direction::Input {
-        for item in shapes.unaliased_renames(roots.clone()) {
-            tracing::warn!(
-                item,
-                "serde does not read `#[rename_from]`, so an HTTP request that uses the former name is \
-                 refused, or silently gets a default; add `#[serde(alias = \"…\")]` with the former JSON name"
-            );
-        }
-    }
     for ignored in shapes.ignored_serde(roots, direction) {
         tracing::warn!(
             r#type = ignored.rust_name,

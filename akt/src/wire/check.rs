@@ -4,10 +4,14 @@
 //! stricter. Instead, the code that receives a value from outside calls [`check_input`]. That finds
 //! the checked parts at any depth by writing the value into a buffer that keeps no bytes.
 
+use core::cell::RefCell;
 use core::fmt::Display;
+use core::marker::PhantomData;
 
 use crate::wire::fingerprint::has_check;
-use crate::wire::{AlignedBuffer, Arguments, EncodeError, NamedError, NamedWriter, Purpose, Wire};
+use crate::wire::{
+    AlignedBuffer, Arguments, EncodeError, NamedError, NamedWriter, Purpose, Schema, Wire,
+};
 
 /// Fails with the first refusal, in the form ``"`order`: `discount`: the check's message"``.
 ///
@@ -34,7 +38,108 @@ fn run_checks(
     }
 }
 
+/// Runs the checks in a value, whose refusal goes to the writer.
+type CheckParts<T> = fn(&T, &mut NamedWriter<'_>);
+
+/// Runs the checks in a key.
+type CheckKey<T> = fn(&T) -> Result<(), String>;
+
+/// Reads a key as serde would.
+type ReadKey<T> = fn(&T) -> Result<T, String>;
+
+/// Finds the checks of a type that need not be a wire type. If an inherent constant applies, rustc prefers
+/// it to the one from [`NotChecked`].
+#[derive(Debug)]
+pub struct CheckProbe<T>(PhantomData<fn() -> T>);
+
+impl<T: Schema> CheckProbe<T> {
+    /// For a field of a type with a codec.
+    pub const PARTS: Option<CheckParts<T>> = Some(T::put);
+    /// For a grain's key.
+    pub const KEY: Option<CheckKey<T>> =
+        Some(|key| check_input(key, None).map_err(|refusal| refusal.to_string()));
+}
+
+#[cfg(feature = "json")]
+impl<T: serde::Serialize + serde::de::DeserializeOwned> CheckProbe<T> {
+    /// For a grain's key, whose `Deserialize` impl may validate or normalize.
+    pub const READ_KEY: Option<ReadKey<T>> = Some(|key| {
+        let json = serde_json::to_vec(key).map_err(|error| error.to_string())?;
+        serde_json::from_slice(&json).map_err(|error| error.to_string())
+    });
+}
+
+/// The fallback of [`CheckProbe`] for all other types.
+pub trait NotChecked<T> {
+    /// The type is no wire type.
+    const PARTS: Option<CheckParts<T>> = None;
+    /// The type is no wire type.
+    const KEY: Option<CheckKey<T>> = None;
+    /// The type lacks serde's impls.
+    const READ_KEY: Option<ReadKey<T>> = None;
+}
+
+impl<T> NotChecked<T> for CheckProbe<T> {}
+
+thread_local! {
+    /// The outcome so far, while a serde value is searched for messages with checks. The `Serialize` impls
+    /// of the types in between have no other way to pass it on.
+    static SEARCH: RefCell<Option<Result<(), EncodeError>>> = const { RefCell::new(None) };
+}
+
+/// Runs `work` with this state of the search, and returns the state that it leaves.
+fn with_search(
+    state: Option<Result<(), EncodeError>>,
+    work: impl FnOnce(),
+) -> Option<Result<(), EncodeError>> {
+    /// Also restores the outer state after a panic, which would leave the checks on for stored values.
+    struct Restore(Option<Result<(), EncodeError>>);
+
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            SEARCH.set(self.0.take());
+        }
+    }
+
+    let _outer = Restore(SEARCH.replace(state));
+    work();
+    SEARCH.take()
+}
+
+/// Runs a message's own checks, if its `Serialize` impl was called by a search for them.
+pub fn check_serialized(checks: impl FnOnce(&mut NamedWriter<'_>)) {
+    // Any code can serialize a message, including a destructor of an ending thread.
+    if SEARCH.try_with(|search| matches!(*search.borrow(), Some(Ok(())))) != Ok(true) {
+        return;
+    }
+    let mut discarded = AlignedBuffer::with_limit(0).with_purpose(Purpose::Check);
+    let mut out = NamedWriter::new(&mut discarded, None);
+    // A check may serialize its value, which must not run the check again.
+    with_search(None, || checks(&mut out));
+    SEARCH.set(Some(out.finish()));
+}
+
 impl NamedWriter<'_> {
+    /// Runs the checks of the messages that `serialize` visits.
+    #[cfg(any(feature = "cbor", feature = "json"))]
+    pub(super) fn check_visited(&mut self, serialize: impl FnOnce()) {
+        if let Some(Err(refusal)) = with_search(Some(Ok(())), serialize) {
+            self.fail(refusal);
+        }
+    }
+
+    /// Runs the checks in a field of a type with a codec, if the value is being checked.
+    #[doc(hidden)]
+    pub fn check_field<T>(&mut self, name: &str, field: &T, check: Option<CheckParts<T>>) {
+        if self.purpose() == Purpose::Check
+            && !self.has_failed()
+            && let Some(check) = check
+        {
+            check(field, self);
+            self.locate_refusal(name);
+        }
+    }
+
     /// Runs a type's check, if the value is being checked. A type calls this after it has written its
     /// fields, so its check can rely on theirs.
     #[doc(hidden)]

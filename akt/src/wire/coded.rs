@@ -6,7 +6,6 @@
 
 use core::error::Error;
 use core::fmt;
-use std::sync::Once;
 
 use rkyv::bytecheck::CheckBytes;
 use rkyv::munge::munge;
@@ -91,6 +90,20 @@ pub trait MessageCodec<T> {
         Self::decode(encoded).map(drop)
     }
 
+    /// Checks that `encoded` is read as `value`, before it is stored or archived.
+    ///
+    /// # Errors
+    ///
+    /// Fails if it is known to be read as another value.
+    #[doc(hidden)]
+    fn check_unchanged(_value: &T, _encoded: &[u8]) -> Result<(), CodecError> {
+        Ok(())
+    }
+
+    /// Runs the checks of the messages in `value`.
+    #[doc(hidden)]
+    fn run_checks(_value: &T, _out: &mut NamedWriter<'_>) {}
+
     /// Writes `value` for a comparison.
     ///
     /// Where order is ignored, equal values must give equal bytes. The default knows nothing about
@@ -138,8 +151,11 @@ pub trait Coded: Sized + Send + 'static {
 }
 
 /// The output of a custom codec, embedded in an rkyv message.
+///
+/// rkyv needs the comparisons for a map's key. A map is decoded by visiting its entries, so they need not
+/// agree with those of the original type.
 #[doc(hidden)]
-#[derive(Portable, CheckBytes)]
+#[derive(Portable, CheckBytes, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[bytecheck(crate = rkyv::bytecheck)]
 #[rkyv(crate = rkyv)]
 #[repr(C)]
@@ -196,6 +212,7 @@ where
     S: Fallible<Error: Source> + Writer + Allocator + ?Sized,
 {
     let bytes = written::<C, T>(value).map_err(S::Error::new)?;
+    C::check_unchanged(value, &bytes).map_err(|error| S::Error::new(CodecFailure(error)))?;
     Ok(CodedResolver {
         length: bytes.len(),
         bytes: ArchivedVec::<u8>::serialize_from_slice(&bytes, out)?,
@@ -223,6 +240,10 @@ pub(super) fn deserialize_by<C: MessageCodec<T>, T, E: Source>(
 /// `Schema::describe` of a type with a codec.
 pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     schema.coded(T::NAME, <T::Codec as MessageCodec<T>>::NAME);
+    // The description does not say what the value contains.
+    if !<T::Codec as MessageCodec<T>>::IS_ADDRESS {
+        schema.note_check();
+    }
 }
 
 /// `Schema::put` of a type with a codec.
@@ -230,27 +251,10 @@ pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
     put_by::<T::Codec, T>(value, out);
 }
 
-impl NamedWriter<'_> {
-    /// Warns, once for each `reported`, that serde skips a field of a value that a codec stores.
-    #[doc(hidden)]
-    pub fn warn_of_lost_field(&self, reported: &Once, message: &str, field: &str) {
-        if self.purpose() == Purpose::Storage {
-            reported.call_once(|| {
-                tracing::warn!(
-                    r#type = message,
-                    field,
-                    "a codec stores this type, so the field that serde skips is lost at a restart; \
-                     store the type without `codec`, or write `#[serde(skip)]` if the loss is intended"
-                );
-            });
-        }
-    }
-}
-
 pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
-    // A check cannot see inside a codec's output, and encoding an address would export its target.
+    // A check needs no bytes, and encoding an address would export its target.
     if out.purpose() == Purpose::Check {
-        return;
+        return C::run_checks(value, out);
     }
     out.has_coded_value |= !C::IS_ADDRESS;
     let result = if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
@@ -272,7 +276,7 @@ fn written_for<C: MessageCodec<T>, T>(value: &T, purpose: Purpose) -> Result<Vec
             Ok(bytes)
         }
         Purpose::Storage => match C::check_encoded(value, &bytes) {
-            Ok(()) => Ok(bytes),
+            Ok(()) => C::check_unchanged(value, &bytes).map(|()| bytes),
             Err(error) => Err(unreadable(core::any::type_name::<T>(), C::NAME, &error)),
         },
         _ => Ok(bytes),

@@ -11,18 +11,11 @@ pub(crate) struct DefaultConflict {
     /// Empty in a struct.
     pub(crate) variant: &'static str,
     pub(crate) field: &'static str,
-    pub(crate) cause: ConflictCause,
+    /// The expression that serde uses, whereas akt uses the default of the field's type.
+    pub(crate) value: &'static str,
 }
 
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum ConflictCause {
-    /// serde uses this expression, and akt the default of the field's type.
-    Serde(&'static str),
-    /// akt uses this expression, and `#[derive(Default)]` the default of the field's type.
-    Underived(&'static str),
-}
-
-/// Defines the methods that generated code calls, on a type with a method `add_conflict`.
+/// Defines the method that generated code calls, on a type with a method `add_conflict`.
 macro_rules! conflict_annotations {
     () => {
         /// Records that serde has a default for a field which akt does not use.
@@ -33,22 +26,10 @@ macro_rules! conflict_annotations {
             field: &'static str,
             value: &'static str,
         ) {
-            let cause = $crate::wire::ConflictCause::Serde(value);
             self.add_conflict($crate::wire::DefaultConflict {
                 variant,
                 field,
-                cause,
-            });
-        }
-
-        /// Records that a field has a `#[default(…)]` which the derived `Default` does not use.
-        #[doc(hidden)]
-        pub fn annotate_underived_default(&mut self, field: &'static str, value: &'static str) {
-            let cause = $crate::wire::ConflictCause::Underived(value);
-            self.add_conflict($crate::wire::DefaultConflict {
-                variant: "",
-                field,
-                cause,
+                value,
             });
         }
     };

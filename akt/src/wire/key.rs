@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 
+use super::key_text::{KeyFields, KeyFieldsWriter};
 use crate::{base::limits, wire::KeyError};
 
 /// A type that can identify a grain.
@@ -31,6 +32,10 @@ use crate::{base::limits, wire::KeyError};
     note = "use an integer, a string, `char`, `bool`, `[u8; N]`, an IP address or a tuple of up to three of them, or put `#[derive(GrainKey)]` on a struct or an enum of these"
 )]
 pub trait GrainKey: Clone + Eq + Hash + Send + Sync + 'static {
+    /// Whether the key's text is a list of escaped fields.
+    #[doc(hidden)]
+    const IS_COMPOUND: bool = false;
+
     /// Appends the canonical encoding of the key. Equal keys must produce equal bytes, and no key's
     /// encoding may be a prefix of another's.
     fn encode_key(&self, out: &mut KeyWriter);
@@ -42,7 +47,11 @@ pub trait GrainKey: Clone + Eq + Hash + Send + Sync + 'static {
     /// Returns a [`KeyError`] if the input is not a valid key of this type.
     fn decode_key(input: &mut KeyReader<'_>) -> Result<Self, KeyError>;
 
-    /// Formats the key for logs and paths, for example as `LH/400`.
+    /// Formats the key for logs, paths and policies, for example as `LH/400`. Different keys must have
+    /// different texts.
+    ///
+    /// A tuple, an enum or a struct with several fields joins them with `/`. Inside a field, it writes `/` as
+    /// `%2F` and `%` as `%25`.
     ///
     /// # Errors
     ///
@@ -51,41 +60,42 @@ pub trait GrainKey: Clone + Eq + Hash + Send + Sync + 'static {
 
     /// Parses the output of [`fmt_key`](Self::fmt_key), so that operators can look up a grain.
     ///
-    /// The default accepts nothing. In a compound key, only the last string can contain `/`.
+    /// The default accepts nothing.
     #[must_use]
     fn parse_key(text: &str) -> Option<Self> {
         let _ = text;
         None
     }
-}
 
-/// Splits the text of a compound key into its fields.
-#[doc(hidden)]
-#[derive(Debug)]
-pub struct KeyFields<'a> {
-    rest: &'a str,
-    left: usize,
-}
-
-impl<'a> KeyFields<'a> {
-    /// `fields` has an element per field, so that generated code can apply each field's `cfg`.
-    #[must_use]
-    pub fn new(rest: &'a str, fields: &[()]) -> Self {
-        let left = fields.len();
-        Self { rest, left }
+    /// Validates and normalizes a key from outside the cluster: in an HTTP route, or from a `Client`.
+    /// Members and operators can use any key, so stored grains stay reachable for them.
+    ///
+    /// The derived impl applies the `#[message(check = …)]` and the serde validation of the key and of its
+    /// fields. The default accepts the key as it is.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason for which the key is refused.
+    fn admit_key(&mut self) -> Result<(), String> {
+        Ok(())
     }
 
-    /// Parses the next field from the shortest valid prefix. The last field takes all the rest.
-    pub fn parse<K>(&mut self, parse: fn(&str) -> Option<K>) -> Option<K> {
-        self.left = self.left.checked_sub(1)?;
-        if self.left == 0 {
-            return parse(self.rest);
-        }
-        let text = self.rest;
-        text.match_indices('/').find_map(|(at, _)| {
-            self.rest = text.get(at + 1..)?;
-            parse(text.get(..at)?)
-        })
+    /// Names the key's fields for the schema check. The default describes one value without a name.
+    #[doc(hidden)]
+    fn describe_key(shape: &mut super::KeyShape) {
+        shape.value(|input| Self::decode_key(input).is_ok());
+    }
+
+    /// Writes the key as a part of a compound key.
+    #[doc(hidden)]
+    fn write_fields(&self, out: &mut KeyFieldsWriter<'_, '_>) -> fmt::Result {
+        out.field(&fmt::from_fn(|f| self.fmt_key(f)))
+    }
+
+    /// Parses the output of [`write_fields`](Self::write_fields).
+    #[doc(hidden)]
+    fn parse_fields(fields: &mut KeyFields<'_>) -> Option<Self> {
+        Self::parse_key(&fields.field()?)
     }
 }
 
@@ -199,7 +209,6 @@ pub struct KeyReader<'a> {
 }
 
 /// Ends the layout of a key whose decoder rejects zeros, and so may have more fields.
-#[cfg(feature = "persistence")]
 pub(crate) const UNKNOWN_KEY_FIELDS: &str = "..";
 
 /// The shape of a field in an encoded key, which is enough to find it without the key's type.
@@ -240,7 +249,6 @@ impl<'a> KeyReader<'a> {
 
     /// Describes a key's encoding, such as `(String, u16)`, by noting what its decoder reads from
     /// zeros. A newtype thus has the layout of its field. The text is part of the stored format.
-    #[cfg(feature = "persistence")]
     pub(crate) fn layout_of(decodes: fn(&mut KeyReader<'_>) -> bool) -> String {
         let mut input = Self::new(&[0; limits::GRAIN_KEY_BYTES]);
         input.layout = Some(Vec::new());
@@ -518,6 +526,8 @@ macro_rules! tuple_keys {
     ($($first:ident $(, $rest:ident)*;)*) => {$(
         #[allow(non_snake_case, reason = "the type parameters name the parts")]
         impl<$first: GrainKey $(, $rest: GrainKey)*> GrainKey for ($first, $($rest,)*) {
+            const IS_COMPOUND: bool = true;
+
             fn encode_key(&self, out: &mut KeyWriter) {
                 let ($first, $($rest,)*) = self;
                 $first.encode_key(out);
@@ -528,17 +538,35 @@ macro_rules! tuple_keys {
                 Ok(($first::decode_key(input)?, $($rest::decode_key(input)?,)*))
             }
 
-            fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            fn describe_key(shape: &mut super::KeyShape) {
+                $first::describe_key(shape);
+                $($rest::describe_key(shape);)*
+            }
+
+            fn admit_key(&mut self) -> Result<(), String> {
                 let ($first, $($rest,)*) = self;
-                $first.fmt_key(f)?;
-                $(f.write_str("/")?; $rest.fmt_key(f)?;)*
+                $first.admit_key()?;
+                $($rest.admit_key()?;)*
                 Ok(())
             }
 
+            fn fmt_key(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                self.write_fields(&mut KeyFieldsWriter::new(f))
+            }
+
             fn parse_key(text: &str) -> Option<Self> {
-                let left = [stringify!($first) $(, stringify!($rest))*].len();
-                let mut fields = KeyFields { rest: text, left };
-                Some((fields.parse($first::parse_key)?, $(fields.parse($rest::parse_key)?,)*))
+                KeyFields::parse(text)
+            }
+
+            fn write_fields(&self, out: &mut KeyFieldsWriter<'_, '_>) -> fmt::Result {
+                let ($first, $($rest,)*) = self;
+                $first.write_fields(out)?;
+                $($rest.write_fields(out)?;)*
+                Ok(())
+            }
+
+            fn parse_fields(fields: &mut KeyFields<'_>) -> Option<Self> {
+                Some(($first::parse_fields(fields)?, $($rest::parse_fields(fields)?,)*))
             }
         }
     )*};

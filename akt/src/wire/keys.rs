@@ -14,7 +14,7 @@ use rkyv::{api::deserialize_using, de::Pool};
 use crate::wire::{Schema, WireFailure};
 
 /// A type that can be a `HashMap` key or `HashSet` element in a message. Every `#[message]` type
-/// with `Hash` and `Eq` qualifies, unless it has a custom codec.
+/// with `Hash` and `Eq` qualifies.
 ///
 /// You need this bound only on a type parameter that one message passes to another message
 /// containing such a map.

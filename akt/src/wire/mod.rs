@@ -10,6 +10,7 @@ mod borrowed;
 mod check;
 mod codec;
 mod coded;
+mod conversion;
 mod default_conflict;
 mod direct;
 mod error;
@@ -19,8 +20,11 @@ mod field_codec;
 mod fingerprint;
 mod id;
 mod key;
+mod key_shape;
+pub(crate) mod key_text;
 mod keys;
 mod named;
+mod probed;
 mod redaction;
 mod schema;
 mod schema_std;
@@ -43,9 +47,13 @@ pub(crate) use check::check_input;
 #[cfg(feature = "persistence")]
 pub(crate) use codec::check_codecs;
 pub use codec::{AlignedBuffer, Encoding, Wire};
-pub(crate) use codec::{CodedOrder, Purpose, WIRE_ALIGN, encode_adapted, encode_adapted_named};
+pub(crate) use codec::{
+    Causes, CodedOrder, Purpose, WIRE_ALIGN, encode_adapted, encode_adapted_named,
+};
 pub use coded::{Cbor, CodecError, Json, MessageCodec, Protobuf};
-pub(crate) use default_conflict::{ConflictCause, DefaultConflict, conflict_annotations};
+#[cfg(feature = "cluster")]
+pub(crate) use conversion::NOT_NORMAL;
+pub(crate) use default_conflict::{DefaultConflict, conflict_annotations};
 pub use error::{DecodeError, EncodeError, KeyError};
 pub use fingerprint::fingerprint;
 pub(crate) use fingerprint::fold_fingerprint;
@@ -58,6 +66,10 @@ pub(crate) use key::KeyField;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use key::UNKNOWN_KEY_FIELDS;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
+#[cfg(feature = "persistence")]
+pub(crate) use key_shape::KeyLabel;
+#[cfg(all(feature = "cluster", feature = "persistence"))]
+pub(crate) use key_shape::key_conflict;
 #[cfg(feature = "persistence")]
 pub(crate) use named::FieldUsage;
 pub(crate) use named::SetArguments;
@@ -85,22 +97,26 @@ pub use self::{
     adapter::cause::Unserializable,
     adapter::via::{ViaList, ViaMap, ViaSerde, ViaText},
     adapter::{Either, ForeignProbe, Leaf, NotForeign, StandIn, generic_field::GenericField},
+    check::{CheckProbe, NotChecked, check_serialized},
     codec::{WireDecoder, WireEncoder, WireValidator},
     coded::{
         ArchivedCoded, Coded, CodedResolver, describe_coded, put_coded, resolve_coded,
         serialize_coded, take_coded,
     },
+    conversion::{ConvertsBack, convert, copy_message, normalize_key},
     direct::{Directly, NotTravelling, TravelProbe},
     error::WireFailure,
     failure::{ErrorProbe, Failure, NotAnError},
     field_codec::{CodedField, SkipCodec, ViaCodec},
     id::{Method, MethodId, assert_protocol_apart, assert_unique_methods},
-    key::KeyFields,
+    key_shape::KeyShape,
+    key_text::{KeyFields, KeyFieldsWriter},
     keys::{ArchivedEq, ArchivedHash, ArchivedOrd, HashKey, OrdKey},
     named::{
         Arguments, BorrowedDefault, DefaultArgument, FromText, NamedError, NamedParts, NamedReader,
         NamedWriter, Part, PartWriter, Storable, part_by, part_of, stored_part_of, text,
     },
+    probed::Probed,
     schema::{FieldWriter, RequiresSchema, SchemaWriter, VariantWriter},
     serde_info::{NotSerde, SerdeCode, SerdeError, SerdeProbe},
     times::{Carries, NotTime, TimeProbe},

@@ -96,7 +96,7 @@ enum NewChange {
 struct NewAccount {
     #[rename_from = "balance"]
     funds: u64,
-    #[default(50)]
+    #[default(50, only_if_missing)]
     fees: u64,
 }
 

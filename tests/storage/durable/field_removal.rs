@@ -73,7 +73,7 @@ release!(Euros, (durable), { euros: u64 }, |price, key| price.euros = key,
 );
 release!(Defaulted, (durable), { #[default] euros: u64 }, |price, key| price.euros = key);
 // The hook changes nothing in grain 0, which must count as migrated all the same.
-release!(Both, (durable), { #[default(u64::MAX)] euros: u64, #[default] #[index] cents: u64, log: DurableLog<u8> },
+release!(Both, (durable), { #[default(u64::MAX, only_if_missing)] euros: u64, #[default] #[index] cents: u64, log: DurableLog<u8> },
     |price, key| {
         price.euros = key;
         price.cents = key * 100;

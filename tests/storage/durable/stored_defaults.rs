@@ -3,7 +3,6 @@
 use std::sync::OnceLock;
 
 use akt::grain::GrainSpec;
-use akt_tests::support::Warnings;
 use serde::{Deserialize, Serialize};
 
 use crate::durable::fixtures::*;
@@ -63,7 +62,7 @@ release!(declared, { #[serde(default = "seven")] #[default(seven())] days: u32 }
 release!(declared_none, { #[serde(default = "some_seven")] #[default(None)] days: Option<u32> });
 release!(same, #[derive(Default)] #[serde(default)] { #[default] days: u32 });
 release!(zero, #[derive(Default)] { #[default(0)] days: u32 });
-release!(underived, #[derive(Default)] { #[default(7)] days: u32 });
+release!(underived, #[derive(Default)] { #[default(7, only_if_missing)] days: u32 });
 release!(cached, { #[serde(skip)] #[message(codec = skip)] pub cache: OnceLock<u32> });
 
 async fn deploy<G: GrainSpec>(store: &MemoryStore) -> Result<Node, String> {
@@ -105,27 +104,18 @@ async fn default_that_only_serde_has_is_refused() {
 #[tokio::test(start_paused = true)]
 async fn declared_default_is_used() {
     macro_rules! check {
-        ($release:ident, $days:literal, warnings = $count:literal) => {
+        ($release:ident, $days:literal) => {
             let store = written_by_first().await;
-            let warnings = Warnings::capture();
-            // The second start has nothing to report.
-            for _ in 0..2 {
-                let node = deploy::<$release::State>(&store).await.unwrap();
-                let json = node.grain::<$release::State>(1).json().await.unwrap();
-                assert_eq!(json, format!(r#"{{"label":"saw","days":{}}}"#, $days));
-                node.shutdown().await;
-            }
-            let log = warnings.take();
-            assert_eq!(log.lines().count(), $count, "{log}");
-            assert_eq!(log.matches("Spec::days").count(), $count, "{log}");
-            drop(warnings);
+            let node = deploy::<$release::State>(&store).await.unwrap();
+            let json = node.grain::<$release::State>(1).json().await.unwrap();
+            assert_eq!(json, format!(r#"{{"label":"saw","days":{}}}"#, $days));
         };
     }
-    check!(declared, "7", warnings = 0);
-    check!(declared_none, "null", warnings = 0);
-    check!(same, "0", warnings = 0);
-    check!(zero, "0", warnings = 0);
-    check!(underived, "7", warnings = 1);
+    check!(declared, "7");
+    check!(declared_none, "null");
+    check!(same, "0");
+    check!(zero, "0");
+    check!(underived, "7");
 }
 
 #[tokio::test(start_paused = true)]
@@ -186,7 +176,7 @@ nested!(outside, (durable), { #[default] serial: u64 }, {});
 nested!(inside, (durable), {}, { #[default] serial: u64 });
 nested!(both, (durable), { #[default] serial: u64 }, { #[default] serial: u64 });
 nested!(given_up, (durable(drop_fields("serial"))), {}, { #[default] serial: u64 });
-nested!(limited, (durable), { #[default] serial: u64, #[default(5)] renewals: u32 }, {});
+nested!(limited, (durable), { #[default] serial: u64, #[default(5, only_if_missing)] renewals: u32 }, {});
 
 #[tokio::test(start_paused = true)]
 async fn field_that_moves_to_another_struct_is_refused() {
@@ -206,7 +196,5 @@ async fn field_that_moves_to_another_struct_is_refused() {
 
     deploy::<both::Tool>(&store.backup()).await.unwrap();
     deploy::<given_up::Tool>(&store.backup()).await.unwrap();
-    let warnings = Warnings::capture();
     deploy::<limited::Tool>(&store).await.unwrap();
-    assert!(warnings.take().contains("Self::renewals"));
 }

@@ -10,7 +10,7 @@ use syn::spanned::Spanned;
 use syn::{Path, ReturnType};
 
 use crate::expand::handlers::context::{Block, all_methods, sent};
-use crate::model::contract::Implementation;
+use crate::model::contract::{Implementation, argument_positions, arguments_for};
 use crate::model::handlers::{BorrowKind, Handler, Method};
 use crate::parse::attributes::if_none;
 use crate::parse::implement::signatures;
@@ -163,7 +163,8 @@ fn hides(block: &Block<'_>, pairs: &[(&Handler, &Handler)]) -> Option<TokenStrea
     let arms: Vec<TokenStream> = pairs
         .iter()
         .filter_map(|(method, handler)| {
-            let sent = method.method.sent().enumerate();
+            let positions = argument_positions(method, handler).into_iter();
+            let sent = positions.zip(method.method.sent());
             let redacted: Vec<Literal> = sent
                 .filter(|(_, sent)| sent.redacted)
                 .map(|(index, _)| Literal::usize_unsuffixed(index))
@@ -232,13 +233,14 @@ impl Pair {
         let protocol = block.protocol;
         let conditions = &handler.method.forwarded.conditions;
         let declared = sent(method).0;
-        let taken = sent(handler).0;
+        let parameters = arguments_for(method, handler);
+        let taken: Vec<&Ident> = parameters.iter().map(|it| &it.ident).collect();
         let local = |name: &str, number: usize| {
             format_ident!("__{name}{index}_{number}", span = Span::call_site())
         };
         let agreed: Vec<Ident> = (0..taken.len()).map(|at| local("agreed", at)).collect();
         let values: Vec<Ident> = (0..taken.len()).map(|at| local("value", at)).collect();
-        let both = method.method.sent().zip(handler.method.sent());
+        let both = method.method.sent().zip(parameters.iter().copied());
         let arguments = both.zip(&agreed).map(|((wanted, parameter), name)| {
             let agreement = match parameter.borrow {
                 // This mismatch is already reported.

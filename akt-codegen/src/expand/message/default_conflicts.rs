@@ -1,17 +1,12 @@
-//! Describes the fields whose default for stored values differs from another default that they have.
+//! Describes the fields whose default for stored values differs from the one that serde has.
 //!
 //! This matters only if a release adds such a field to stored values, so the schema check reports it.
 
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use crate::diagnostic::source;
 use crate::model::message::{Field, FieldDefault, Message};
 use crate::model::serde::SerdeOption;
-
-/// The usual ways to write the value that `Default` gives.
-const EMPTY_VALUES: [&str; 6] = ["0", "0.0", "false", "\"\"", "None", "vec![]"];
-const EMPTY_CALLS: [&str; 2] = ["::new()", "::default()"];
 
 /// Generates a statement for each conflict of the field. `variant` is empty in a struct.
 pub(super) fn annotations(model: &Message, variant: &str, field: &Field) -> TokenStream {
@@ -22,13 +17,7 @@ pub(super) fn annotations(model: &Message, variant: &str, field: &Field) -> Toke
     let name = &field.name;
     let conditions = &field.conditions;
     match &field.default {
-        Some(FieldDefault::Value(value)) => {
-            let value = source(value.as_ref());
-            if !model.derives_default || !variant.is_empty() || is_empty_value(&value) {
-                return TokenStream::new();
-            }
-            quote!(#conditions __schema.annotate_underived_default(#name, #value);)
-        }
+        Some(FieldDefault::Value { .. }) => TokenStream::new(),
         None if !field.is_option => TokenStream::new(),
         _ => {
             let Some(option) = serde_default(model, variant, field) else {
@@ -39,11 +28,6 @@ pub(super) fn annotations(model: &Message, variant: &str, field: &Field) -> Toke
             quote!(#conditions #option_conditions __schema.annotate_serde_default(#variant, #name, #example);)
         }
     }
-}
-
-fn is_empty_value(value: &str) -> bool {
-    let value = value.replace(' ', "");
-    EMPTY_VALUES.contains(&value.as_str()) || EMPTY_CALLS.iter().any(|call| value.ends_with(call))
 }
 
 /// Returns the option that gives the field its default in serde, unless that is the default of its type.

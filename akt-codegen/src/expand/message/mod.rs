@@ -1,7 +1,8 @@
 //! Expands `#[message]` into rkyv's derives and the `Schema` and `Message` impls.
 
+pub(crate) mod aliases;
 mod annotations;
-mod checks;
+pub(crate) mod checks;
 pub(crate) mod debug;
 mod default_conflicts;
 mod failure;
@@ -301,7 +302,7 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
         let described = described(model);
         let annotations = annotations::annotations(model);
         let dropped = named::dropped_fields(model);
-        let note = (model.has_redacted_field() && !debug_redacts)
+        let note = (model.has_hidden_field() && !debug_redacts)
             .then(|| quote!(__schema.note_unredacted_debug();));
         (
             quote!(#described #annotations #dropped #note),

@@ -230,6 +230,9 @@ fn put(model: &Message, fields: &[Field]) -> TokenStream {
         let name = field.names();
         let local = local(index);
         let part = part(model, field);
+        if field.serde.is_never_served {
+            return quote!(#conditions __parts.unserved_part(#name, #local, #part););
+        }
         quote!(#conditions __parts.part(#name, #local, #part);)
     });
     quote!(#(#put)*)
@@ -270,7 +273,7 @@ fn take(model: &Message, field: &Field) -> TokenStream {
             let default = at(field.ty.span(), default);
             quote!(::core::option::Option::Some(#default))
         }
-        Some(FieldDefault::Value(value)) => {
+        Some(FieldDefault::Value { value, .. }) => {
             // Annotate the type, so that a mismatch is reported at the value.
             let value = default_value(akt, value);
             let ty = &field.ty;

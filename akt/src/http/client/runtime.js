@@ -115,6 +115,7 @@ function addMissingFields(fields, value) {
     }
 }
 function decodeScalar(shape, value) {
+    checkIntegers(value);
     const isWide = shape === "number" && typeof value === "string" && /^-?\d+$/.test(value);
     if (isWide && !Number.isSafeInteger(Number(value)))
         unreadable("an integer exceeds 53 bits");
@@ -128,8 +129,20 @@ function decodeScalar(shape, value) {
         return Uint8Array.from(atob(value), (char) => char.charCodeAt(0));
     return value;
 }
+function parseJson(text) {
+    if (!/\d{16}/.test(text))
+        return JSON.parse(text);
+    const isWide = (token) => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
+    let isInString = false;
+    const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
+        if (token === '"')
+            isInString = !isInString;
+        return !isInString && isWide(token) ? "1e999" : token;
+    });
+    return JSON.parse(marked);
+}
 function checkIntegers(value) {
-    if (Number.isInteger(value) && !Number.isSafeInteger(value))
+    if (value === Infinity)
         unreadable("an integer exceeds 53 bits", "let serde write it as a string");
     if (typeof value === "object" && value !== null)
         Object.values(value).forEach(checkIntegers);
@@ -143,7 +156,7 @@ function convert(schema, direction, shape, value) {
     if (typeof shape === "string")
         return direction === "encode" ? encodeScalar(shape, value) : decodeScalar(shape, value);
     if ("example" in shape) {
-        if (direction === "decode" && shape.hasWideIntegers)
+        if (direction === "decode")
             checkIntegers(value);
         return value;
     }
@@ -208,7 +221,7 @@ async function readProblem(response) {
     const body = await response.text();
     const reason = `the response has the status ${status}`;
     const isProblem = response.headers.get("content-type")?.startsWith("application/problem+json");
-    const problem = { type: "http-error", title: reason, status, ...(isProblem ? JSON.parse(body) : {}) };
+    const problem = { type: "http-error", title: reason, status, ...(isProblem ? parseJson(body) : {}) };
     if (problem.type.startsWith("urn:akt:"))
         return problem;
     if (status === 429)
@@ -227,7 +240,7 @@ function parseEvent(text) {
     const data = field("data:");
     if (data === undefined)
         return undefined;
-    const value = JSON.parse(data);
+    const value = parseJson(data);
     switch (field("event:")) {
         case undefined:
             return { type: "item", value, event_id: field("id:") };
@@ -310,11 +323,15 @@ function sendHttp(options, url, route, request, receive) {
         }
         if (request.type === "subscribe" && response.body) {
             deliver({ type: "subscribed" });
-            return readEvents(response.body, deliver, expectData);
+            const deliverEvent = (message) => {
+                options.isTokenRefused ||= message.type === "error" && needsNewToken(options, message.problem);
+                deliver(message);
+            };
+            return readEvents(response.body, deliverEvent, expectData);
         }
         if (response.status === 202 && route.verb === "GET")
             return deliver({ type: "pending" });
-        deliver({ type: "result", value: JSON.parse((await response.text()) || "null") });
+        deliver({ type: "result", value: parseJson((await response.text()) || "null") });
     };
     expectData();
     exchange().catch(fail);
@@ -450,7 +467,7 @@ class Socket {
                 parts += typeof data === "string" ? data : decoder.decode(data, { stream: true });
                 if (typeof data !== "string")
                     return;
-                const message = JSON.parse(parts);
+                const message = parseJson(parts);
                 parts = "";
                 if (message.type === "result" || message.type === "error")
                     message.isFromOldSocket = true;
@@ -474,7 +491,7 @@ class Socket {
             const text = parts + data;
             parts = "";
             clearTimeout(this.download);
-            this.dispatch(JSON.parse(text));
+            this.dispatch(parseJson(text));
             if (this.isBehind)
                 this.setBehind(false);
         };
@@ -960,9 +977,11 @@ export function createClient(schema, options) {
         return route.mode === "view" ? Object.assign(call, { watch, store }) : call;
     };
     const reference = (kind, key) => {
-        if (key === undefined || typeof key === "object")
+        const fields = kind.hasCompoundKey && Array.isArray(key) ? key : undefined;
+        if ((fields ?? [key]).some((field) => field === undefined || typeof field === "object"))
             throw new TypeError(`${kind.name} needs a key`);
-        return Object.fromEntries(kind.routes.map((route) => [route.property, method(kind, String(key), route)]));
+        const text = fields?.map((field) => String(field).replaceAll("%", "%25").replaceAll("/", "%2F")).join("/") ?? String(key);
+        return Object.fromEntries(kind.routes.map((route) => [route.property, method(kind, text, route)]));
     };
     return {
         ...Object.fromEntries(schema.kinds.map((kind) => [kind.property, (key) => reference(kind, key)])),

@@ -123,7 +123,7 @@ export type Shape =
   | { key: Shape; value: Shape; isObject: boolean }
   | { fields: Member[] }
   | { variants: Member[] }
-  | { example: unknown; hasWideIntegers: boolean; signature: string };
+  | { example: unknown; signature: string };
 
 /** @internal A field, or a variant, which has no shape if it has no content. */
 export interface Member {
@@ -154,6 +154,7 @@ export interface Kind {
   name: string;
   property: string;
   key: Shape;
+  hasCompoundKey?: boolean;
   routes: Route[];
 }
 
@@ -348,6 +349,7 @@ function addMissingFields(fields: Member[], value: Record<string, unknown>): voi
 }
 
 function decodeScalar(shape: string, value: unknown): unknown {
+  checkIntegers(value);
   const isWide = shape === "number" && typeof value === "string" && /^-?\d+$/.test(value);
   if (isWide && !Number.isSafeInteger(Number(value))) unreadable("an integer exceeds 53 bits");
   if (shape === "bytes" && typeof value !== "string") unreadable("expected bytes");
@@ -358,9 +360,25 @@ function decodeScalar(shape: string, value: unknown): unknown {
   return value;
 }
 
-/** serde writes every integer as a number, which `JSON.parse` has rounded if it exceeds 53 bits. */
+/**
+ * Parses JSON from the server. serde writes every integer as a number, which `JSON.parse` would round if it
+ * exceeds 53 bits. Such an integer becomes `Infinity`, which JSON cannot otherwise contain. A float has a
+ * point or an exponent, so only the text tells the two apart.
+ */
+function parseJson(text: string): unknown {
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  const isWide = (token: string): boolean => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
+  let isInString = false;
+  const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
+    if (token === '"') isInString = !isInString;
+    return !isInString && isWide(token) ? "1e999" : token;
+  });
+  return JSON.parse(marked);
+}
+
+/** Finds the integers that `parseJson` could not read. */
 function checkIntegers(value: unknown): void {
-  if (Number.isInteger(value) && !Number.isSafeInteger(value)) unreadable("an integer exceeds 53 bits", "let serde write it as a string");
+  if (value === Infinity) unreadable("an integer exceeds 53 bits", "let serde write it as a string");
   if (typeof value === "object" && value !== null) Object.values(value).forEach(checkIntegers);
 }
 
@@ -371,7 +389,7 @@ function convert(schema: Schema, direction: "encode" | "decode", shape: Shape | 
   if (typeof shape === "number") return inner(schema.messages[shape], value);
   if (typeof shape === "string") return direction === "encode" ? encodeScalar(shape, value) : decodeScalar(shape, value);
   if ("example" in shape) {
-    if (direction === "decode" && shape.hasWideIntegers) checkIntegers(value);
+    if (direction === "decode") checkIntegers(value);
     return value;
   }
   if ("option" in shape) return inner(shape.option, value);
@@ -425,7 +443,7 @@ async function readProblem(response: Response): Promise<Problem> {
   const body = await response.text();
   const reason = `the response has the status ${status}`;
   const isProblem = response.headers.get("content-type")?.startsWith("application/problem+json");
-  const problem = { type: "http-error", title: reason, status, ...(isProblem ? (JSON.parse(body) as Partial<Problem>) : {}) };
+  const problem = { type: "http-error", title: reason, status, ...(isProblem ? (parseJson(body) as Partial<Problem>) : {}) };
   if (problem.type.startsWith("urn:akt:")) return problem;
   if (status === 429) return problemOf("overloaded", 503, reason);
   // A proxy may have forwarded the request before it failed.
@@ -444,7 +462,7 @@ function parseEvent(text: string): Incoming | undefined {
   const field = (name: string): string | undefined => lines.find((line) => line.startsWith(name))?.slice(name.length).trim();
   const data = field("data:");
   if (data === undefined) return undefined;
-  const value: unknown = JSON.parse(data);
+  const value: unknown = parseJson(data);
   switch (field("event:")) {
     case undefined:
       return { type: "item", value, event_id: field("id:") };
@@ -522,10 +540,14 @@ function sendHttp(options: TransportOptions, url: string, route: Pick<Route, "ve
     }
     if (request.type === "subscribe" && response.body) {
       deliver({ type: "subscribed" });
-      return readEvents(response.body, deliver, expectData);
+      const deliverEvent: typeof deliver = (message) => {
+        options.isTokenRefused ||= message.type === "error" && needsNewToken(options, message.problem);
+        deliver(message);
+      };
+      return readEvents(response.body, deliverEvent, expectData);
     }
     if (response.status === 202 && route.verb === "GET") return deliver({ type: "pending" });
-    deliver({ type: "result", value: JSON.parse((await response.text()) || "null") });
+    deliver({ type: "result", value: parseJson((await response.text()) || "null") });
   };
   expectData();
   exchange().catch(fail);
@@ -686,7 +708,7 @@ class Socket {
       if (this.draining.has(socket)) {
         parts += typeof data === "string" ? data : decoder.decode(data, { stream: true });
         if (typeof data !== "string") return;
-        const message = JSON.parse(parts) as Incoming & { id: number };
+        const message = parseJson(parts) as Incoming & { id: number };
         parts = "";
         if (message.type === "result" || message.type === "error") message.isFromOldSocket = true;
         if (isLast(message)) this.dispatch(message);
@@ -707,7 +729,7 @@ class Socket {
       const text = parts + data;
       parts = "";
       clearTimeout(this.download);
-      this.dispatch(JSON.parse(text));
+      this.dispatch(parseJson(text) as Incoming & { id: number });
       if (this.isBehind) this.setBehind(false);
     };
   }
@@ -1230,9 +1252,11 @@ export function createClient(schema: Schema, options: Options): BaseClient {
     return route.mode === "view" ? Object.assign(call, { watch, store }) : call;
   };
   const reference = (kind: Kind, key: unknown): unknown => {
+    const fields: unknown[] | undefined = kind.hasCompoundKey && Array.isArray(key) ? key : undefined;
     // Otherwise, all callers with this mistake would share the grain "undefined".
-    if (key === undefined || typeof key === "object") throw new TypeError(`${kind.name} needs a key`);
-    return Object.fromEntries(kind.routes.map((route) => [route.property, method(kind, String(key), route)]));
+    if ((fields ?? [key]).some((field) => field === undefined || typeof field === "object")) throw new TypeError(`${kind.name} needs a key`);
+    const text = fields?.map((field) => String(field).replaceAll("%", "%25").replaceAll("/", "%2F")).join("/") ?? String(key);
+    return Object.fromEntries(kind.routes.map((route) => [route.property, method(kind, text, route)]));
   };
   return {
     ...Object.fromEntries(schema.kinds.map((kind) => [kind.property, (key: unknown) => reference(kind, key)])),

@@ -51,15 +51,9 @@ pub(super) fn is_quoted_key(shapes: &Shapes, key: &Shape, direction: Direction) 
 }
 
 /// Returns the message's entry in the client's table.
-pub(super) fn entry(shapes: &Shapes, shape: &Shape, message: NamedType) -> Value {
-    let mut has_wide_integers = false;
-    shapes.walk(vec![shape], &mut |part| {
-        has_wide_integers |= matches!(part, Shape::Integer(integer) if integer.is_wide());
-        true
-    });
+pub(super) fn entry(message: NamedType) -> Value {
     json!({
         "example": example(&JsonType::Named(message), 0),
-        "hasWideIntegers": has_wide_integers,
         // The client does not read this. It makes the API's fingerprint change with the type.
         "signature": stable_id(&message.signature()).to_string(),
     })

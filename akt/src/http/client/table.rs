@@ -85,7 +85,7 @@ impl<'a> Table<'a> {
 
     fn kind(&mut self, kind: &ClientKind<'_>) -> Value {
         let routes: Vec<_> = kind.routes.iter().map(|route| self.route(route)).collect();
-        json!({ "name": kind.name, "property": kind.property, "key": self.shape(kind.key), "routes": routes })
+        json!({ "name": kind.name, "property": kind.property, "key": self.shape(kind.key), "hasCompoundKey": kind.has_compound_key, "routes": routes })
     }
 
     fn route(&mut self, route: &Route<'_>) -> Value {
@@ -208,7 +208,7 @@ impl<'a> Table<'a> {
         self.messages.push(Value::Null);
         let body = match &shapes.message(index).body {
             _ if let Some(ty) = shapes.serde_type(&shape, self.direction) => {
-                serde_types::entry(shapes, &shape, NamedType(ty))
+                serde_types::entry(NamedType(ty))
             }
             Body::Struct(fields) => self.fields(fields),
             Body::Enum(variants) => {

@@ -117,6 +117,11 @@ impl<T: Schema> ForeignProbe<T> {
     pub const HAS_SCHEMA: bool = true;
 }
 
+impl<T: PartialEq> ForeignProbe<T> {
+    /// `T` can be compared with what is read back.
+    pub const HAS_EQ: bool = true;
+}
+
 /// The fallback of [`ForeignProbe`] for all other types.
 pub trait NotForeign {
     /// The type only has the name of a foreign type.
@@ -125,6 +130,8 @@ pub trait NotForeign {
     const IS_CONTAINER: bool = false;
     /// The type is not serializable by itself.
     const HAS_SCHEMA: bool = false;
+    /// The type has no `PartialEq`.
+    const HAS_EQ: bool = false;
 }
 
 /// A container with an adapter, whose name a program might also give to a type of its own.

@@ -3,27 +3,31 @@
 //! The adapter for `via(T = serde)` is in `ext::json`.
 
 use core::fmt::Display;
+use core::hash::{Hash, Hasher};
 use core::marker::PhantomData;
 use core::str::FromStr;
 
-use rkyv::rancor::Fallible;
+use rkyv::rancor::{Fallible, Source};
+use rkyv::ser::Writer;
+use rkyv::string::{ArchivedString, StringResolver};
 use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Archive, Archived, Deserialize, Place, Serialize};
 
-use super::Adapter;
 use super::containers::put_nested;
+use super::{Adapter, Condition};
 use crate::wire::ext::text::{AsText, TextForm};
+use crate::wire::probed::{Compares, RunsChecks};
 use crate::wire::{
     EncodeError, NamedError, NamedReader, NamedWriter, Purpose, Schema, SchemaWriter,
 };
 
 /// Serializes a type as JSON, with its serde impls.
 #[derive(Debug)]
-pub struct ViaSerde;
+pub struct ViaSerde<const HAS_EQ: bool, const HAS_SCHEMA: bool>;
 
 /// Serializes a type as a string, with its `Display` and `FromStr` impls.
 #[derive(Debug)]
-pub struct ViaText;
+pub struct ViaText<const HAS_EQ: bool, const HAS_SCHEMA: bool>;
 
 /// The text form of any type with `Display` and `FromStr`.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -32,6 +36,7 @@ pub struct Parsed<T>(T);
 impl<T: Display + FromStr<Err: Display> + Send + 'static> TextForm for Parsed<T> {
     // It differs from the name of `String`, so that the schema check parses the stored strings.
     const NAME: &'static str = "parsed string";
+    const MAY_HAVE_CHECK: bool = true;
 
     fn to_text(&self) -> String {
         self.0.to_string()
@@ -46,12 +51,60 @@ impl<T: Display + FromStr<Err: Display> + Send + 'static> TextForm for Parsed<T>
     }
 }
 
-impl<T: Display + FromStr<Err: Display> + Send + 'static> Adapter<T> for ViaText {
-    type Owned = AsText<Parsed<T>>;
-    type Borrowed<'a> = String;
+/// A `Display` impl has rounded a value of the named type, or left out a part.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+#[error(
+    "this `{0}` differs from what `FromStr` reads from its `Display` text; use `via(… = serde)`, or \
+     convert it to a `#[message]` type"
+)]
+struct LossyText(&'static str);
 
-    fn borrowed(value: &T) -> String {
-        value.to_string()
+/// The text of a value, which cannot be written if it is read as another value.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Displayed {
+    text: String,
+    loss: Option<LossyText>,
+}
+
+/// An archived map is searched by the text alone.
+impl Hash for Displayed {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self.text.hash(state);
+    }
+}
+
+impl Archive for Displayed {
+    type Archived = ArchivedString;
+    type Resolver = StringResolver;
+
+    fn resolve(&self, resolver: StringResolver, out: Place<ArchivedString>) {
+        self.text.resolve(resolver, out);
+    }
+}
+
+impl<S: Fallible<Error: Source> + Writer + ?Sized> Serialize<S> for Displayed {
+    fn serialize(&self, out: &mut S) -> Result<StringResolver, S::Error> {
+        match self.loss {
+            Some(loss) => Err(S::Error::new(loss)),
+            None => self.text.serialize(out),
+        }
+    }
+}
+
+impl<T, const HAS_EQ: bool, const HAS_SCHEMA: bool> Adapter<T> for ViaText<HAS_EQ, HAS_SCHEMA>
+where
+    T: Display + FromStr<Err: Display> + Send + 'static,
+    Condition<HAS_EQ>: Compares<T>,
+    Condition<HAS_SCHEMA>: RunsChecks<T>,
+{
+    type Owned = AsText<Parsed<T>>;
+    type Borrowed<'a> = Displayed;
+
+    fn borrowed(value: &T) -> Displayed {
+        let text = value.to_string();
+        let is_lossy = Condition::<HAS_EQ>::differs(value, || text.parse().ok());
+        let loss = is_lossy.then(|| LossyText(core::any::type_name::<T>()));
+        Displayed { text, loss }
     }
 
     fn from_owned(owned: Self::Owned) -> T {
@@ -59,7 +112,13 @@ impl<T: Display + FromStr<Err: Display> + Send + 'static> Adapter<T> for ViaText
     }
 
     fn put_named(value: &T, out: &mut NamedWriter<'_>) {
-        let text = value.to_string();
+        if out.purpose() == Purpose::Check {
+            return <Condition<HAS_SCHEMA> as RunsChecks<T>>::run_checks(value, out);
+        }
+        let Displayed { text, loss } = <Self as Adapter<T>>::borrowed(value);
+        if let Some(loss) = loss {
+            out.fail(EncodeError::Failed(loss.to_string().into()));
+        }
         // A state with such a value could never be loaded again.
         if out.purpose() == Purpose::Storage && text.parse::<T>().is_err() {
             let name = core::any::type_name::<T>();

@@ -3,13 +3,25 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::nulls::{Floats, check_somes, hidden_somes};
 use crate::wire::{Cbor, CodecError, MessageCodec, NamedWriter};
+
+/// The encoding of `null`.
+const NULL: u8 = 0xf6;
 
 impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
     const NAME: &'static str = "cbor";
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        Ok(ciborium::into_writer(value, out)?)
+        let start = out.len();
+        ciborium::into_writer(value, &mut *out)?;
+
+        let encoded = out.get(start..).unwrap_or_default();
+        if !encoded.contains(&NULL) {
+            return Ok(());
+        }
+        let hidden = hidden_somes(value, Floats::All)?;
+        check_somes::<T>(hidden, <Self as MessageCodec<T>>::decode(encoded))
     }
 
     fn decode(bytes: &[u8]) -> Result<T, CodecError> {
@@ -20,6 +32,10 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         } else {
             Err("trailing bytes after the value".into())
         }
+    }
+
+    fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
+        out.check_visited(|| drop(hidden_somes(value, Floats::All)));
     }
 
     fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {

@@ -5,9 +5,9 @@ mod cbor;
 #[cfg(any(feature = "cbor", feature = "json"))]
 mod compare;
 #[cfg(feature = "json")]
-mod finite;
-#[cfg(feature = "json")]
 mod json;
+#[cfg(any(feature = "cbor", feature = "json"))]
+mod nulls;
 #[cfg(feature = "protobuf")]
 mod protobuf;
 pub(super) mod text;

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 use rkyv::ser::{Positional, Writer};
 
 use crate::base::limits::WIRE_DEPTH;
-use crate::wire::named::names::present;
+use crate::wire::named::names::{compared, present};
 use crate::wire::named::reader::budget;
 use crate::wire::named::{Arguments, DEPTH, Part, Tag};
-use crate::wire::{AlignedBuffer, EncodeError, Purpose, Schema, WireFailure};
+use crate::wire::{AlignedBuffer, Causes, EncodeError, Purpose, Schema, WireFailure};
 
 /// The serializer for the named encoding. Used by code that `#[message]` generates.
 pub struct NamedWriter<'a> {
@@ -71,7 +71,7 @@ impl<'a> NamedWriter<'a> {
 
     /// Adds a field's name to the refusal of a check inside it. A position would mean nothing to the sender.
     #[cold]
-    fn locate_refusal(&mut self, name: &str) {
+    pub(crate) fn locate_refusal(&mut self, name: &str) {
         let name = present(name);
         if self.out.purpose() == Purpose::Check
             && name.parse::<usize>().is_err()
@@ -93,7 +93,7 @@ impl<'a> NamedWriter<'a> {
     /// Records that the output contains an internal cause.
     #[doc(hidden)]
     pub fn mark_cause(&mut self) {
-        self.out.has_cause = true;
+        self.out.causes = Causes::Exposed;
     }
 
     /// Counts `count` heap-allocated values of type `T`, as a reader will.
@@ -361,6 +361,15 @@ impl PartWriter<'_, '_> {
         self.write(name, |out| (part.put)(value, out));
     }
 
+    /// Writes a field that no HTTP response contains.
+    #[doc(hidden)]
+    pub fn unserved_part<T>(&mut self, name: &str, value: &T, part: Part<T>) {
+        let earlier = self.out.out.causes;
+        self.part(name, value, part);
+        let causes = &mut self.out.out.causes;
+        *causes = earlier.max((*causes).min(Causes::Skipped));
+    }
+
     pub(super) fn purpose(&self) -> Purpose {
         self.out.purpose()
     }
@@ -384,7 +393,9 @@ impl PartWriter<'_, '_> {
             return;
         }
         self.count += 1;
-        self.out.name(name);
+        let is_comparison = matches!(self.purpose(), Purpose::Comparison(_));
+        self.out
+            .name(if is_comparison { compared(name) } else { name });
         let length = self.out.leave();
         let start = self.out.out.pos();
         let had_failed = self.out.has_failed();

@@ -84,7 +84,7 @@ async fn cluster() -> [Node; 2] {
     [second.start().await.unwrap(), first]
 }
 
-async fn client(identity: Identity, contact: &Node) -> Client {
+pub async fn client(identity: Identity, contact: &Node) -> Client {
     let client = Client::builder("shop").contacts([contact.cluster().local_node().addr]);
     let client = client.identity(identity);
     let client = client.remote(|remote| remote.bind("127.0.0.1:0"));

@@ -1,7 +1,10 @@
 //! Types that keep what they declare for serde, and checks on values from outside.
 
 mod checks;
+mod doors;
+mod lossy;
 pub mod oracle;
 mod renames;
+mod rules;
 mod schema;
 mod shop;

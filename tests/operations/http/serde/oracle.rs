@@ -321,6 +321,12 @@ impl TryFrom<i32> for Positive {
     }
 }
 
+impl From<Positive> for i32 {
+    fn from(positive: Positive) -> Self {
+        positive.0
+    }
+}
+
 impl From<Positive> for String {
     fn from(positive: Positive) -> Self {
         positive.0.to_string()

@@ -1,33 +1,35 @@
-//! serde does not read akt's attributes, so the API names the renames that old requests would miss.
+//! A request from an older page can use the former names that `#[rename_from]` declares.
 
 use akt::http::Api;
 use akt::prelude::*;
-use akt_tests::support::Warnings;
-use axum::Router;
+use akt_tests::support::Wait;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
-use crate::http::fixtures::bare;
+use crate::http::fixtures::{Server, bare, runtime};
 
 #[message]
 #[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Offer {
-    #[rename_from = "currency_code"]
-    #[serde(default)]
-    currency: String,
+    #[rename_from("currency_code", "iso_code")]
+    currency: Option<String>,
     #[rename_from = "sum"]
     #[serde(alias = "sum")]
     amount: u32,
     #[rename_from = "kinds"]
     #[serde(rename = "kinds")]
     categories: Vec<Category>,
-    /// It has neither a JSON form nor a stored one.
-    #[message(codec = skip)]
-    #[serde(skip)]
-    cache: std::sync::OnceLock<String>,
+    /// Another field has taken its former name in JSON.
+    #[rename_from = "note"]
+    remark: Option<String>,
+    #[serde(rename = "note")]
+    comment: Option<String>,
 }
 
 #[message]
-#[derive(Serialize, Deserialize)]
+#[cfg_attr(test, derive(Serialize, Deserialize))]
+#[serde(rename_all = "snake_case", rename_all_fields = "UPPERCASE")]
 enum Category {
     #[rename_from = "PowerTool"]
     Electric {
@@ -35,16 +37,7 @@ enum Category {
         watts: Option<u32>,
     },
     #[rename_from = "HandTool"]
-    #[serde(alias = "HandTool")]
     Manual,
-}
-
-/// It occurs only in responses.
-#[message]
-#[derive(Serialize, Deserialize)]
-struct Receipt {
-    #[rename_from = "sum"]
-    total: u32,
 }
 
 #[grain(key = u64, name = "Catalog")]
@@ -54,26 +47,28 @@ struct Catalog;
 #[handlers]
 impl Catalog {
     #[handler(http)]
-    pub fn add(&self, offers: Vec<Offer>) -> Receipt {
-        assert!(offers.iter().all(|offer| offer.cache.get().is_none()));
-        let total = offers.iter().map(|offer| offer.amount).sum();
-        Receipt { total }
+    pub fn echo(&self, offer: Offer) -> Offer {
+        offer
     }
 }
 
-#[tokio::test]
-async fn api_warns_of_each_former_name_that_serde_would_not_read() {
-    let warnings = Warnings::capture();
-    let node = bare().start().await.unwrap();
-    let _router: Router = Api::new(node.system()).grain::<Catalog>().public();
-    let log = warnings.take();
-    let lines: Vec<_> = log
-        .lines()
-        .filter(|it| it.contains("rename_from"))
-        .collect();
-    let expected = ["Category::Electric", "Category::watts", "Offer::currency"];
-    assert_eq!(lines.len(), expected.len(), "{log}");
-    for (line, item) in lines.iter().zip(expected) {
-        assert!(line.contains(item), "{log}");
+#[test]
+fn former_names_keep_their_values() {
+    let runtime = runtime();
+    let node = runtime.wait(bare().grain::<Catalog>().start()).unwrap();
+    let api = Api::new(node.system()).grain::<Catalog>();
+    let server = Server::start(&runtime, node.system(), 0, api.public());
+    let current = json!({
+        "currency": "EUR", "amount": 5, "kinds": [{ "electric": { "WATTS": 9 } }, "manual"],
+        "remark": null, "note": "new",
+    });
+    let kinds = json!([{ "power_tool": { "POWER": 9 } }, "hand_tool"]);
+    for offer in [
+        current.clone(),
+        json!({ "currencyCode": "EUR", "sum": 5, "kinds": kinds, "note": "new" }),
+        json!({ "isoCode": "EUR", "sum": 5, "kinds": kinds, "note": "new" }),
+    ] {
+        let response = server.post("/Catalog/1/echo", json!({ "offer": offer }));
+        assert_eq!(response.json(), current);
     }
 }

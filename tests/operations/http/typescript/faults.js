@@ -514,6 +514,22 @@ for (const [change, shape, reply, expected] of [
   });
 }
 
+for (const [text, expected] of [
+  ['{"id":1,"supply":4.2e17}', { id: 1, supply: 4.2e17 }],
+  ["[9007199254740991,9007199254740994.0,0.12345678901234567]", [2 ** 53 - 1, 2 ** 53 + 2, 0.12345678901234567]],
+  ['["\\"1152921504606846977","\\\\"]', ['"1152921504606846977', "\\"]],
+  ['{"id":1152921504606846977}', "unreadable-reply"],
+  ['["\\\\",-9007199254740993]', "unreadable-reply"],
+]) {
+  for (const output of ["json", { example: null, signature: "" }]) {
+    test(`${text} as ${JSON.stringify(output)} is exact or refused`, async (t) => {
+      const options = { fetch: async () => new Response(text), websocket: false };
+      const { room } = setup(t, options, withRoute({ output }));
+      assert.deepEqual(await codeOf(room.view()), expected);
+    });
+  }
+}
+
 for (const grains of [1, 10_000]) {
   test(`refusals from ${grains} grains slow down only the refused calls`, async (t) => {
     const { api, accept, advance } = setup(t);

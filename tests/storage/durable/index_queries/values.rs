@@ -110,7 +110,7 @@ thread_local! {
 #[derive(Default)]
 struct DatedRoom {
     #[index(unique)]
-    #[default(OUTSIDE.get().unwrap_or(0))]
+    #[default(OUTSIDE.get().unwrap_or(0), only_if_missing)]
     day: u64,
 }
 

@@ -1,17 +1,14 @@
 //! Finds the added fields that would silently get a wrong value when an older value is read.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use super::names::{MovedField, owner_name};
 use super::record::SchemaRecord;
 use crate::persistence::data::StoredKind;
 use crate::wire::differences::Differences;
-use crate::wire::{ConflictCause, DefaultConflict, WireType};
+use crate::wire::{DefaultConflict, WireType};
 
 /// The fields that a release adds, and that must not simply take their defaults.
 #[derive(Default)]
 pub(super) struct AddedFields {
-    kind: &'static str,
     moved: Vec<MovedField>,
     conflicts: Vec<AddedConflict>,
 }
@@ -20,7 +17,6 @@ struct AddedConflict {
     /// `Owner::name`
     path: String,
     conflict: DefaultConflict,
-    is_logged: AtomicBool,
 }
 
 impl AddedFields {
@@ -35,12 +31,7 @@ impl AddedFields {
             };
             if !known.contains(&path) {
                 known.push(path.clone());
-                let is_logged = AtomicBool::new(false);
-                conflicts.push(AddedConflict {
-                    path,
-                    conflict,
-                    is_logged,
-                });
+                conflicts.push(AddedConflict { path, conflict });
             }
         };
 
@@ -57,7 +48,6 @@ impl AddedFields {
             }
         }
         Self {
-            kind: kind.types.name(),
             moved: earlier.all.fields.moved_fields(&current.all.fields),
             conflicts,
         }
@@ -80,29 +70,12 @@ impl AddedFields {
         }
         for added in &self.conflicts {
             let path = &added.path;
-            if !differences.is_missing(added.conflict.field) {
-                continue;
-            }
-            match added.conflict.cause {
-                ConflictCause::Serde(value) => {
-                    return Some(format!(
-                        "`{path}` is missing, and would take the default of its type instead of serde's; \
-                         write the value that stored data gets, as in `#[default({value})]`"
-                    ));
-                }
-                // It can be intended that only the existing values get this default.
-                ConflictCause::Underived(value)
-                    if !added.is_logged.swap(true, Ordering::Relaxed) =>
-                {
-                    tracing::warn!(
-                        kind = self.kind,
-                        field = path,
-                        value,
-                        "stored values get the `#[default(…)]` of an added field, but `#[derive(Default)]` \
-                         ignores it; if new values need it too, implement `Default` by hand"
-                    );
-                }
-                ConflictCause::Underived(_) => {}
+            if differences.is_missing(added.conflict.field) {
+                let value = added.conflict.value;
+                return Some(format!(
+                    "`{path}` is missing, and would take the default of its type instead of serde's; \
+                     write the value that stored data gets, as in `#[default({value})]`"
+                ));
             }
         }
         None

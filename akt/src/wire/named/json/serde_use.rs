@@ -1,12 +1,10 @@
 //! Decides which messages serde converts, and finds the declarations that have no effect otherwise.
 
-use std::collections::BTreeSet;
-
 use super::Direction;
 use super::shape::{Shape, Shapes};
 use crate::wire::schema::Outline;
 use crate::wire::serde_info::SerdeOption;
-use crate::wire::{Member, SerdeCode, WireType};
+use crate::wire::{SerdeCode, WireType};
 
 /// The key of `#[message(serde = false)]`.
 const OPT_OUT: &str = "akt.ignore";
@@ -31,21 +29,6 @@ const ONLY_FOR_OUTPUT: [&str; 5] = [
     "serialize_with",
     "skip_serializing",
     "skip_serializing_if",
-];
-
-/// The options with which a type's own names do not occur in its JSON.
-const READ_AS_OTHER_TYPE: [&str; 3] = ["from", "transparent", "try_from"];
-
-/// The options with which renaming a field or variant in Rust leaves its old JSON readable.
-const INDEPENDENT_OF_NAME: [&str; 8] = [
-    "alias",
-    "flatten",
-    "other",
-    "rename",
-    "rename.deserialize",
-    "skip",
-    "skip_deserializing",
-    "untagged",
 ];
 
 /// What a message declares about serde.
@@ -85,6 +68,18 @@ impl MessageSerde {
             declarations,
         })
     }
+
+    /// Returns a field or variant that serde would skip in this direction.
+    pub(super) fn skipped_item(&self, direction: Direction) -> Option<String> {
+        let one_way = direction.choose("skip_deserializing", "skip_serializing");
+        let mut options = self.options.iter();
+        let option = options.find(|it| it.key == "skip" || it.key == one_way)?;
+        Some(format!(
+            "`{}` has {}",
+            self.code.rust_name,
+            describe(option)
+        ))
+    }
 }
 
 /// Returns `true` if the macro has seen that the impl for this direction is derived.
@@ -115,7 +110,7 @@ impl Shapes {
         }
     }
 
-    fn message_serde(&self, shape: &Shape) -> Option<&MessageSerde> {
+    pub(super) fn message_serde(&self, shape: &Shape) -> Option<&MessageSerde> {
         match shape {
             Shape::Message(index) => self.message(*index).serde.as_ref(),
             _ => None,
@@ -150,11 +145,11 @@ impl Shapes {
         self.serde_type(resolved, direction).is_some()
     }
 
-    /// Returns `true` if serde converts a message at any depth of `roots`.
+    /// Returns `true` if serde converts a message, or a value with the JSON codec, at any depth of `roots`.
     pub(crate) fn runs_serde(&self, roots: Vec<&Shape>, direction: Direction) -> bool {
         let mut is_found = false;
         self.walk(roots, &mut |shape| {
-            is_found |= self.serde_type(shape, direction).is_some();
+            is_found |= matches!(shape, Shape::Json) || self.serde_type(shape, direction).is_some();
             !is_found
         });
         is_found
@@ -177,52 +172,6 @@ impl Shapes {
         });
         found
     }
-
-    /// Finds the items in `roots` that have `#[rename_from]`, but whose former name a derived `Deserialize`
-    /// does not accept. Each is named as `Type::item`.
-    pub(crate) fn unaliased_renames(&self, roots: Vec<&Shape>) -> BTreeSet<String> {
-        let mut found = BTreeSet::new();
-        self.walk(roots, &mut |shape| {
-            let Some(ty) = self.serde_type(shape, Direction::Input) else {
-                return true;
-            };
-            found.extend(ty.messages().iter().flat_map(unaliased_renames));
-            false
-        });
-        found
-    }
-}
-
-fn unaliased_renames(message: &Outline) -> Vec<String> {
-    let options = &message.serde.options;
-    let declares = |variant: &str, field: &str| {
-        let of_item = |option: &&SerdeOption| option.variant == variant && option.field == field;
-        let mut keys = options.iter().filter(of_item).map(|option| option.key);
-        match (variant, field) {
-            ("", "") => keys.any(|key| READ_AS_OTHER_TYPE.contains(&key)),
-            _ => keys.any(|key| INDEPENDENT_OF_NAME.contains(&key)),
-        }
-    };
-    if !is_derived(options, Direction::Input) || declares("", "") {
-        return Vec::new();
-    }
-    let is_enum = matches!(message.members.first(), Some(Member::Variant(_)));
-    let is_untagged = options
-        .iter()
-        .any(|it| it.key == "untagged" && it.variant.is_empty());
-    let mut found = Vec::new();
-    for renamed in &message.renamed {
-        let name = renamed.names.split('|').next().unwrap_or_default();
-        let is_accepted = if is_enum && renamed.parent.is_empty() {
-            is_untagged || declares(name, "")
-        } else {
-            declares(renamed.parent, name)
-        };
-        if !is_accepted {
-            found.push(format!("{}::{name}", message.name));
-        }
-    }
-    found
 }
 
 fn has_effect(option: &SerdeOption, direction: Direction) -> bool {

@@ -1,0 +1,120 @@
+//! Refuses the declarations that would apply to a value on one path, and not on another.
+
+use proc_macro2::TokenStream;
+use quote::ToTokens;
+use syn::DeriveInput;
+
+use crate::diagnostic::{Code, Diagnostics, source};
+use crate::model::message::{Field, FieldDefault, Message, Shape};
+use crate::syntax::mentions;
+
+/// The usual ways to write the value that `Default` gives.
+const EMPTY_VALUES: [&str; 6] = ["0", "0.0", "false", "\"\"", "None", "vec![]"];
+const EMPTY_ENDINGS: [&str; 7] = [
+    "::default()",
+    "Deque::new()",
+    "Duration::ZERO",
+    "Map::new()",
+    "Set::new()",
+    "String::new()",
+    "Vec::new()",
+];
+
+/// `#[derive(Default)]` ignores `#[default(5)]`.
+pub(super) fn defaults_agree(model: &Message, diagnostics: &mut Diagnostics) {
+    let (Shape::Struct(fields), true) = (&model.shape, model.derives_default) else {
+        return;
+    };
+    for field in fields {
+        let Some(FieldDefault::Value {
+            value,
+            is_only_if_missing: false,
+        }) = &field.default
+        else {
+            continue;
+        };
+        let text = source(value.as_ref());
+        if is_empty_value(&text) {
+            continue;
+        }
+        let before = diagnostics.count();
+        diagnostics.report(
+            &Code::TWO_DEFAULTS,
+            value,
+            format!(
+                "`#[derive(Default)]` does not give `{}` this default",
+                field.name
+            ),
+            format!(
+                "implement `Default` by hand if new values need it too, or else write \
+                 `#[default({text}, only_if_missing)]`"
+            ),
+        );
+        diagnostics.only_if(before, &field.conditions);
+    }
+}
+
+fn is_empty_value(value: &str) -> bool {
+    let value = value.replace(' ', "");
+    EMPTY_VALUES.contains(&value.as_str()) || EMPTY_ENDINGS.iter().any(|end| value.ends_with(end))
+}
+
+pub(crate) fn serde_is_not_bypassed(
+    model: &Message,
+    item: &TokenStream,
+    diagnostics: &mut Diagnostics,
+) {
+    let ident = &model.ident;
+    if let Some(conversion) = &model.conversion
+        && conversion.can_fail
+        && conversion.source.is_none()
+        && model.check.is_none()
+    {
+        diagnostics.report(
+            &Code::SERDE_BYPASSED,
+            ident,
+            format!("akt cannot apply the `try_from` of `{ident}`, whose source type borrows"),
+            "convert from an owned type, or state the rule with `#[message(check = …)]`",
+        );
+    }
+    if has_hidden_derive(model, item) && has_unaliased_rename(model) {
+        diagnostics.report(
+            &Code::SERDE_BYPASSED,
+            ident,
+            format!("serde would not read the former names in `{ident}`"),
+            "move `#[message]` above the derives",
+        );
+    }
+}
+
+/// A derive above `#[message]` is not visible, but a `#[serde]` attribute does not compile without one.
+fn has_hidden_derive(model: &Message, item: &TokenStream) -> bool {
+    let Ok(input) = syn::parse2::<DeriveInput>(item.clone()) else {
+        return false;
+    };
+    let is_visible = input.attrs.iter().any(|attribute| {
+        let tokens = attribute.meta.to_token_stream();
+        mentions(&tokens, &|it| it == "Serialize" || it == "Deserialize")
+    });
+    !is_visible && model.serde.iter().any(|it| !it.key.starts_with("akt."))
+}
+
+fn has_unaliased_rename(model: &Message) -> bool {
+    let is_named = |variant: &str, field: &str| {
+        let options = model.serde.iter();
+        let mut own = options.filter(|it| it.variant == variant && it.field == field);
+        own.any(|it| it.key == "alias" || it.key == "rename")
+    };
+    let has_renamed_field = |variant: &str, fields: &[Field]| {
+        let mut renamed = fields.iter().filter(|field| !field.earlier.is_empty());
+        renamed.any(|field| !is_named(variant, &field.name))
+    };
+    match &model.shape {
+        Shape::Struct(fields) => has_renamed_field("", fields),
+        Shape::Enum(variants) => variants.iter().any(|variant| {
+            (!variant.earlier.is_empty() && !is_named(&variant.name, ""))
+                || has_renamed_field(&variant.name, &variant.fields)
+        }),
+        Shape::Unknown => false,
+    }
+}
