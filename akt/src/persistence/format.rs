@@ -204,7 +204,7 @@ fn write_state(
 
 /// Encodes a state that stays in memory. To store one, use [`encode_changed_state`].
 pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
-    write_state(state, Purpose::Transfer, None)
+    write_state(state, Purpose::Snapshot, None)
 }
 
 /// Returns the record which shows that a sweep has removed the row of an entity that had events.
@@ -228,7 +228,7 @@ pub(super) fn copy_state(state: &dyn StoredState) -> Result<StateCopy, StoreErro
     let encoded = write(
         "state",
         DURABLE_STATE_BYTES,
-        Purpose::Transfer,
+        Purpose::Snapshot,
         &mut |out| {
             let mut writer = NamedWriter::new(out, None);
             state.save(&mut writer);

@@ -458,6 +458,9 @@ pub(super) fn invalid<T>(failure: WireFailure) -> DecodeError {
 pub(crate) enum Purpose {
     /// The value is read at once, so its reader reports any error.
     Transfer,
+    /// The bytes stay in memory, to detect or undo a change. A value that could not be stored is written
+    /// with the reason, so that it differs from every value that could.
+    Snapshot,
     /// The value is read long after it was acknowledged, so encoding fails unless it reads back.
     Storage,
     /// Equal values must have equal bytes, so maps and sets are sorted. The result is never read.
@@ -476,6 +479,16 @@ pub(crate) enum CodedOrder {
     Kept,
 }
 
+/// Whether the named encoding has written a cause such as an `io::Error`, or a variant with the status 500 or 503.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Causes {
+    None,
+    /// Each is in a field that serde skips.
+    Skipped,
+    /// The value's JSON would contain one.
+    Exposed,
+}
+
 /// A growable, size-limited serialization buffer aligned to 16 bytes.
 ///
 /// Bytes past the limit are counted but not stored, so an oversized message uses no extra memory
@@ -490,9 +503,7 @@ pub struct AlignedBuffer {
     pub(crate) has_coded_order: bool,
     /// Sorts maps and sets for any purpose, so that equal values have equal bytes.
     pub(crate) sorts_maps: bool,
-    /// Whether the named encoding has written a cause, such as an `io::Error`.
-    #[cfg_attr(not(feature = "http"), allow(dead_code))]
-    pub(crate) has_cause: bool,
+    pub(crate) causes: Causes,
 }
 
 impl Default for AlignedBuffer {
@@ -527,7 +538,7 @@ impl AlignedBuffer {
             purpose: Purpose::Transfer,
             has_coded_order: false,
             sorts_maps: false,
-            has_cause: false,
+            causes: Causes::None,
         }
     }
 

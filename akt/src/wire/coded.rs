@@ -269,6 +269,14 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
 }
 
 fn written_for<C: MessageCodec<T>, T>(value: &T, purpose: Purpose) -> Result<Vec<u8>, CodecError> {
+    if purpose == Purpose::Snapshot && !C::IS_ADDRESS {
+        let mut bytes = Vec::new();
+        let written = C::encode(value, &mut bytes).and_then(|()| C::check_unchanged(value, &bytes));
+        if let Err(error) = written {
+            bytes.extend(error.to_string().bytes());
+        }
+        return Ok(bytes);
+    }
     let bytes = written::<C, T>(value)?;
     match purpose {
         Purpose::Storage if C::IS_ADDRESS => {

@@ -227,6 +227,10 @@ fn delivery_queue_refuses_the_message() {
     assert_eq!(FileQueue::<Reading>::storable(&reading(1.5)), Ok(()));
     for reading in unreadable_readings() {
         let error = FileQueue::<Reading>::storable(&reading).unwrap_err();
-        assert!(error.to_string().contains("cannot read"), "{error}");
+        let error = error.to_string();
+        assert!(
+            error.contains("cannot read") || error.contains("JSON cannot represent"),
+            "{error}"
+        );
     }
 }

@@ -115,9 +115,11 @@ where
         if out.purpose() == Purpose::Check {
             return <Condition<HAS_SCHEMA> as RunsChecks<T>>::run_checks(value, out);
         }
-        let Displayed { text, loss } = <Self as Adapter<T>>::borrowed(value);
-        if let Some(loss) = loss {
-            out.fail(EncodeError::Failed(loss.to_string().into()));
+        let Displayed { mut text, loss } = <Self as Adapter<T>>::borrowed(value);
+        match loss.map(|loss| loss.to_string()) {
+            Some(reason) if out.purpose() == Purpose::Snapshot => text.push_str(&reason),
+            Some(reason) => out.fail(EncodeError::Failed(reason.into())),
+            None => {}
         }
         // A state with such a value could never be loaded again.
         if out.purpose() == Purpose::Storage && text.parse::<T>().is_err() {

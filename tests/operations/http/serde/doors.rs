@@ -426,6 +426,36 @@ fn value_that_would_change_is_refused_and_its_neighbor_is_kept() {
     }
 }
 
+/// Such a change must not be taken for none.
+#[test]
+fn change_that_the_encoding_hides_is_refused() {
+    let plain = Login::default();
+    let changes = [
+        Login {
+            password: "tea".to_owned(),
+            ..plain.clone()
+        },
+        Login {
+            limit: Some(None),
+            ..plain.clone()
+        },
+        Login {
+            score: Some(f64::NAN),
+            ..plain.clone()
+        },
+    ];
+    let logins = changes.map(|it| [Fragile::Json(plain.clone()), Fragile::Json(it)]);
+    let sizes = [1000, 1001].map(|size| Fragile::Text(vec![Size(size)]));
+
+    let cluster = Cluster::start();
+    let shelf = cluster.shelf(Door::Local);
+    for [stored, changed] in logins.into_iter().chain([sizes]) {
+        cluster.wait(shelf.replace(stored)).unwrap();
+        let result = cluster.wait(shelf.replace(changed.clone()));
+        assert!(result.is_err(), "{changed:?}");
+    }
+}
+
 #[test]
 fn protocol_binds_arguments_by_name() {
     let cluster = Cluster::start();
