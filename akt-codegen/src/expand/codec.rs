@@ -26,7 +26,8 @@ pub(crate) struct Coded<'a> {
 pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
     let (_, used, _) = model.generics.split_for_impl();
     let ident = &model.ident;
-    let (akt, ty) = (&model.akt, &codec.ty);
+    let akt = &model.akt;
+    let ty = &codec.ty;
     // `skip` declares that a field is no part of the value.
     let skips = model.serde.iter().any(|option| option.key == "skip");
     let codec = if codec.is_exact && !skips && model.generics.params.is_empty() {

@@ -52,7 +52,8 @@ pub(super) fn admit_key(model: &GrainKey) -> TokenStream {
     let arms = match &model.variants {
         Some(variants) if !variants.is_empty() => (variants.iter())
             .map(|variant| {
-                let (conditions, ident) = (&variant.conditions, &variant.ident);
+                let conditions = &variant.conditions;
+                let ident = &variant.ident;
                 admit_fields(akt, &quote!(#conditions Self::#ident), &variant.fields)
             })
             .collect(),
@@ -82,7 +83,9 @@ fn admit_fields(akt: &TokenStream, constructor: &TokenStream, fields: &[KeyField
     let mut bound = TokenStream::new();
     let mut admitted = TokenStream::new();
     for (index, field) in fields.iter().enumerate() {
-        let (conditions, member, ty) = (&field.conditions, &field.member, &field.ty);
+        let conditions = &field.conditions;
+        let member = &field.member;
+        let ty = &field.ty;
         let local = format_ident!("__key{index}");
         let key = at(ty.span(), quote!(<#ty as #akt::GrainKey>));
         bound.extend(quote!(#conditions #member: #local,));

@@ -56,7 +56,8 @@ pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Optio
         return None;
     }
 
-    let (akt, ident) = (&model.akt, &model.ident);
+    let akt = &model.akt;
+    let ident = &model.ident;
     let deserialize = lists("derive", "Deserialize").then(|| {
         quote! {
             #[automatically_derived]
@@ -98,7 +99,8 @@ fn checks_inside_codec(model: &Message) -> TokenStream {
         Shape::Struct(fields) => checks_of_fields(model, &quote!(Self), "", fields),
         Shape::Enum(variants) => (variants.iter())
             .map(|variant| {
-                let (conditions, ident) = (&variant.conditions, &variant.ident);
+                let conditions = &variant.conditions;
+                let ident = &variant.ident;
                 let constructor = quote!(#conditions Self::#ident);
                 checks_of_fields(model, &constructor, &variant.name, &variant.fields)
             })
@@ -118,7 +120,9 @@ fn checks_of_fields(
     let mut bound = TokenStream::new();
     let mut checks = TokenStream::new();
     for (index, field) in fields.iter().enumerate() {
-        let (conditions, member, name) = (&field.conditions, &field.member, &field.name);
+        let conditions = &field.conditions;
+        let member = &field.member;
+        let name = &field.name;
         // `cfg` shifts the positions in a tuple.
         if field.is_nameless() && !conditions.is_empty() {
             break;

@@ -7,7 +7,11 @@ impl ::akt::__private::Coded for Note {
     const NAME: &'static ::core::primitive::str = ::core::concat!(
         ::core::env!("CARGO_PKG_NAME"), ".", "Note"
     );
-    type Codec = ::akt::__private::Json;
+    type Codec = ::akt::__private::Probed<
+        ::akt::__private::Json,
+        { ::akt::__private::probe!(HAS_EQ, Note) },
+        false,
+    >;
 }
 #[automatically_derived]
 impl ::akt::__private::rkyv::Archive for Note {
@@ -45,6 +49,16 @@ impl ::akt::__private::Schema for Note {
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         ::akt::__private::put_coded(self, __out);
+        match self {
+            Self { size: __part0, .. } => {
+                __out
+                    .check_field(
+                        "size",
+                        __part0,
+                        ::akt::__private::check_probe!(PARTS, usize),
+                    );
+            }
+        }
     }
     fn take(
         __input: &mut ::akt::__private::NamedReader<'_>,
@@ -115,6 +129,12 @@ where
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         ::akt::__private::put_coded(self, __out);
+        match self {
+            Self::Round { 0: __part0, .. } => {
+                __out
+                    .check_field("0", __part0, ::akt::__private::check_probe!(PARTS, T));
+            }
+        }
     }
     fn take(
         __input: &mut ::akt::__private::NamedReader<'_>,
@@ -126,7 +146,9 @@ const _: () = {
     struct __Inner<T: ::core::marker::Send + 'static>(
         ::akt::__private::RequiresSchema<u32>,
         ::akt::__private::RequiresSchema<
-            <T as ::akt::__private::ViaCodec<::akt::__private::Json>>::Sent,
+            <T as ::akt::__private::ViaCodec<
+                ::akt::__private::Probed<::akt::__private::Json, false, false>,
+            >>::Sent,
         >,
     )
     where
@@ -171,7 +193,9 @@ const _: () = {
         #[rkyv(omit_bounds)]
         #[rkyv(
             with = <T
-            as::akt::__private::ViaCodec<::akt::__private::Json>>::Writer<::akt::__private::Directly<true>>
+            as::akt::__private::ViaCodec<::akt::__private::Probed<::akt::__private::Json,
+            false,
+            false>>>::Writer<::akt::__private::Directly<true>>
         )]
         value: T,
     }
@@ -247,7 +271,11 @@ where
                             "value",
                             ::akt::__private::part_of::<
                                 <T as ::akt::__private::ViaCodec<
-                                    ::akt::__private::Json,
+                                    ::akt::__private::Probed<
+                                        ::akt::__private::Json,
+                                        false,
+                                        false,
+                                    >,
                                 >>::Sent,
                             >(),
                         );
@@ -268,7 +296,11 @@ where
                             __part1,
                             ::akt::__private::part_by::<
                                 <T as ::akt::__private::ViaCodec<
-                                    ::akt::__private::Json,
+                                    ::akt::__private::Probed<
+                                        ::akt::__private::Json,
+                                        false,
+                                        false,
+                                    >,
                                 >>::Writer<::akt::__private::Directly<true>>,
                                 _,
                             >(),
@@ -293,7 +325,11 @@ where
                     ::core::option::Option::None,
                     ::akt::__private::part_by::<
                         <T as ::akt::__private::ViaCodec<
-                            ::akt::__private::Json,
+                            ::akt::__private::Probed<
+                                ::akt::__private::Json,
+                                false,
+                                false,
+                            >,
                         >>::Writer<::akt::__private::Directly<true>>,
                         _,
                     >(),

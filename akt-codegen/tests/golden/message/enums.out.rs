@@ -375,8 +375,8 @@ impl ::akt::__private::Schema for Place {
         __schema.annotate_serde_code(::akt::__private::serde_code!(Self));
         __schema.annotate_serde("", "", "untagged", "");
         __schema.annotate_serde("Counter", "town", "default", "");
-        __schema.annotate_serde("", "", "akt.derive.serialize", "");
-        __schema.annotate_serde("", "", "akt.derive.deserialize", "");
+        __schema.annotate_serde("", "", "akt.derive.serialize", "presumed");
+        __schema.annotate_serde("", "", "akt.derive.deserialize", "presumed");
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         match self {
