@@ -227,6 +227,12 @@ impl Method {
         crate::syntax::mentions(&receiver, &|ident| ident == "mut")
     }
 
+    /// Returns the type of the context, if it is `&mut Ctx`.
+    pub(crate) fn mutable_context(&self) -> Option<&Type> {
+        let mut types = self.contexts().map(|context| &context.ty);
+        types.find(|ty| matches!(crate::syntax::peeled(ty), Type::Reference(to) if to.mutability.is_some()))
+    }
+
     /// Returns the message arguments, which exclude the context and the `Reply`.
     pub(crate) fn sent(&self) -> impl Iterator<Item = &Parameter> {
         self.parameters
@@ -298,6 +304,8 @@ pub(crate) struct Parameter {
     pub(crate) earlier: Vec<LitStr>,
     /// `#[redact]`: kept out of logs.
     pub(crate) redacted: bool,
+    /// `#[traced]`: recorded in the handler's span.
+    pub(crate) is_traced: bool,
 }
 
 /// How an argument borrows from the message.

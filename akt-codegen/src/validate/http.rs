@@ -31,21 +31,24 @@ pub(crate) fn http(handler: &Handler, diagnostics: &mut Diagnostics) {
             "take `&self` and return a single value, or remove `watch`",
         );
     }
-    // Browsers open event streams with `GET`, and subscribing usually changes the actor.
-    if let Some(get) = &options.get
-        && handler.method.is_mutable()
-        && streamed(handler).is_none()
-    {
-        diagnostics.report(
-            &Code::BAD_VALUE,
-            get,
-            format!(
-                "`{}` takes `&mut self`, so it cannot be a `GET`",
-                handler.name
-            ),
-            "write `http`, or take `&self`",
-        );
-    }
+    let Some(get) = &options.get else {
+        return;
+    };
+    // Another site can make a browser send a `GET` with the user's cookies.
+    let (taken, shared) = match handler.method.mutable_context() {
+        _ if handler.method.is_mutable() => ("&mut self", "&self"),
+        Some(_) => ("&mut Ctx", "&Ctx"),
+        None => return,
+    };
+    diagnostics.report(
+        &Code::BAD_VALUE,
+        get,
+        format!(
+            "`{}` takes `{taken}`, so it cannot be a `GET`",
+            handler.name
+        ),
+        format!("write `http`, or take `{shared}`"),
+    );
 }
 
 /// Returns `T` if the handler replies with a `Streaming<T>`.

@@ -114,6 +114,9 @@ pub enum SendFault {
     /// a deploy has upgraded the host.
     #[error("the call sets an argument that its host does not know; retry after the deploy: {0}")]
     UnknownArgument(Arc<str>),
+    /// An `http(get)` handler made a broadcast, or called a handler that takes `&mut self` or `&mut Ctx`.
+    #[error("an `http(get)` handler cannot write; make it `http`, which is a `POST`")]
+    InRead,
 }
 
 /// The reason a router rejected a message.
@@ -129,6 +132,12 @@ pub enum NotRouted {
          a single routee"
     )]
     NotCloneable,
+    /// It routes by key, and the message has none.
+    #[error(
+        "a hashing router needs a key for each message; send through `Router::keyed`, or return \
+         one from `key_by`"
+    )]
+    NoKey,
 }
 
 impl SendFault {
@@ -171,8 +180,9 @@ impl SendFault {
             | Self::NoGrains
             | Self::GrainDeleted
             | Self::NoSuchGrainKind
-            | Self::NotRouted(NotRouted::NotCloneable)
+            | Self::NotRouted(NotRouted::NotCloneable | NotRouted::NoKey)
             | Self::Unauthorized
+            | Self::InRead
             | Self::WrongDatacenter(_)
             | Self::GrainKey(_) => false,
         }
@@ -250,8 +260,8 @@ impl<P> Error for TellError<P> {
 /// `E` is the handler's error type, or [`Infallible`] if the handler cannot fail.
 ///
 /// The [`Error`] implementation displays the handler's error directly and requires only `Debug` and
-/// `Display`, so `E` can be a `String`. As a result, [`Error::source`] cannot return the handler's
-/// error or its causes. Use [`chained`](Self::chained) to keep them, or
+/// `Display`, so `E` can be a `String`. [`Error::source`] returns the causes of an `anyhow::Error`, a
+/// boxed error or an `io::Error`. For those of another type, use [`chained`](Self::chained). Use
 /// [`into_handler`](Self::into_handler) to get the error itself.
 ///
 /// ```
@@ -620,9 +630,10 @@ impl<E: fmt::Display> fmt::Display for AskError<E> {
     }
 }
 
-impl<E: fmt::Debug + fmt::Display> Error for AskError<E> {
+impl<E: fmt::Debug + fmt::Display + 'static> Error for AskError<E> {
     fn source(&self) -> Option<&(dyn Error + 'static)> {
         match self {
+            Self::Handler(error) => super::error_chain::source_of(error),
             Self::NotSent(fault) => fault.source(),
             Self::Store(error) => error.source(),
             _ => None,

@@ -116,6 +116,7 @@ pub(crate) use type_name::full_wire_name;
 // Support for generated code.
 #[doc(hidden)]
 pub use self::{
+    call::reading::Reading,
     cell::{HandlerName, HookSlot, Slot, Step},
     context::untyped::NamesActor,
     durable::Durability,

@@ -210,6 +210,12 @@ pub trait Protocol: Sized + 'static {
         false
     }
 
+    /// Returns `true` if the message's handler takes `&self`, but can write through `&mut Ctx`.
+    #[doc(hidden)]
+    fn takes_mutable_context(&self) -> bool {
+        false
+    }
+
     /// The method that this message calls, for logs and dead letters.
     fn method(&self) -> &'static str;
 
@@ -218,6 +224,13 @@ pub trait Protocol: Sized + 'static {
     /// # Errors
     /// Propagates formatter errors.
     fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let _ = f;
+        Ok(())
+    }
+
+    /// Formats the arguments that have `#[traced]`, for the handler's span.
+    #[doc(hidden)]
+    fn show_traced(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let _ = f;
         Ok(())
     }

@@ -79,6 +79,9 @@ pub enum CrdtError {
     /// The node does not run a replicator, or not yet.
     #[error("the replicator has not been started; start it with `NodeBuilder::replicator`")]
     NotStarted,
+    /// An `http(get)` handler tried to write.
+    #[error("an `http(get)` handler cannot write; make it `http`, which is a `POST`")]
+    InRead,
 }
 
 impl CrdtError {

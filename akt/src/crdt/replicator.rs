@@ -228,6 +228,9 @@ impl Replicator {
         name: &str,
         type_name: &Arc<str>,
     ) -> Result<Option<CacheGuard>, CrdtError> {
+        if crate::actor::call::message_context::is_reading() {
+            return Err(CrdtError::InRead);
+        }
         let Some(cached) = self.driver.retain(name) else {
             return Ok(None);
         };

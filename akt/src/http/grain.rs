@@ -9,6 +9,7 @@ use tokio::sync::oneshot;
 
 use super::Api;
 use super::cause::{Cause, FailedRoute};
+use super::coded_arguments::CodedArguments;
 use super::method::{HttpMethod, ReadReply};
 use super::operation::{
     Answer, Input, Invocation, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs,
@@ -21,7 +22,7 @@ use crate::actor::{AskFault, Outbound, PendingReply, Protocol, ReplySink, TypedR
 use crate::base::time;
 use crate::grain::{EarlyRefusal, Grain, GrainExt, Grains};
 use crate::persistence::format::{Envelope, named_call};
-use crate::persistence::key_alias;
+use crate::persistence::{key_alias, key_scope};
 use crate::system::ActorSystem;
 use crate::wire::json::{Field, Fields};
 use crate::wire::{AlignedBuffer, Encoding, GrainKey, Method};
@@ -36,6 +37,7 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
         api.shapes.add_serde_code(*code);
     }
     let arguments = arguments(api, handler);
+    let coded = CodedArguments::find(&api.shapes, &arguments, handler.is_stream);
     Operation {
         docs: handler.docs,
         verbs: if handler.is_get {
@@ -56,7 +58,10 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
             .then(|| EarlyRefusal::new::<G>(method.id)),
         is_skippable: !handler.is_stream,
         invoke: Box::new(move |invocation| {
-            let outcome = wait(send::<G>(method, read, &invocation), invocation.timeout);
+            let outcome = wait(
+                send::<G>(method, read, &coded, &invocation),
+                invocation.timeout,
+            );
             let Invocation { system, key, .. } = invocation;
             let log = move |outcome: &Outcome| {
                 if let Some(cause) = outcome.as_ref().err().and_then(Problem::cause) {
@@ -112,21 +117,29 @@ type Outcome = Result<Answer, Problem>;
 fn send<G: Grain>(
     method: &'static Method,
     read: ReadReply,
+    coded: &CodedArguments,
     invocation: &Invocation,
 ) -> Result<oneshot::Receiver<Outcome>, Problem> {
     let (sink, outcome) = reply_channel(read);
     // Decoding here refuses bad input before any activation, with or without a key.
     let input = invocation.input.clone();
     let message = match &invocation.idempotency_key {
-        None => decode::<G>(method, input, sink)?,
+        None if coded.is_empty() => decode::<G>(method, input, sink)?,
+        // A decoded message would be encoded again for another node.
+        None => {
+            let arguments = coded.restore(encode_arguments::<G>(method, input.clone())?, &input);
+            G::Protocol::from_inbound(Box::new(named_call(method.id, arguments, sink)))
+        }
         Some(key) => {
-            let arguments = encode_arguments::<G>(method, input)?;
+            let arguments = coded.restore(encode_arguments::<G>(method, input.clone())?, &input);
             let envelope = Envelope::Keyed {
                 method: method.id,
                 key: key.text.clone().into(),
                 body: key_alias::attach(&arguments, &key.notes),
             };
-            G::Protocol::from_inbound(Box::new(envelope.into_call(sink)))
+            let mut envelope = envelope.into_call(sink);
+            key_scope::name_caller(&mut envelope, Some(invocation.context.clone().for_route()));
+            G::Protocol::from_inbound(Box::new(envelope))
         }
     };
     deliver::<G>(message, invocation)?;

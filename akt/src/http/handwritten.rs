@@ -186,6 +186,9 @@ impl Guard {
 
         // The context has no deadline, because the tells of the route and of its handlers would inherit it.
         let context = request::message_context(&parts.headers, caller.clone());
+        // The route consumes the request before it is known whether the response is an event stream.
+        let authenticated =
+            matches!(self.audience, Audience::Authorized).then(|| (parts.clone(), caller.clone()));
         parts.extensions.insert(Admitted {
             caller,
             service: Arc::clone(&self.service),
@@ -204,11 +207,23 @@ impl Guard {
 
         let mut response = convert_rejection(response).await;
         if capacity::is_event_stream(&response) {
-            let shutting_down = api.system.shutting_down();
-            response = response
-                .map(|body| Body::from_stream(body.into_data_stream().take_until(shutting_down)));
+            response = response.map(|body| self.limit_events(body, authenticated));
         }
         Ok(response.map(|body| Body::new(ScopedBody { body, context })))
+    }
+
+    /// Ends an event stream at a shutdown, or when the request that it was `authenticated` with no longer is.
+    fn limit_events(&self, body: Body, authenticated: Option<(Parts, Caller)>) -> Body {
+        let mut chunks = body.into_data_stream().boxed();
+        if let Some((request, caller)) = authenticated {
+            // The stream just ends, because its format is the route's, and a chunk may be half an event.
+            let checked =
+                super::socket::while_authenticated(&self.service, request, caller, chunks);
+            chunks = checked
+                .filter_map(|chunk| std::future::ready(chunk.ok()))
+                .boxed();
+        }
+        Body::from_stream(chunks.take_until(self.service.api.system.shutting_down()))
     }
 
     async fn authorize(&self, parts: &mut Parts) -> Result<Caller, Problem> {

@@ -1,7 +1,8 @@
-//! Applies the application's middleware to a WebSocket.
+//! Applies the application's middleware to a WebSocket, and to an event stream that stays open.
 //!
 //! A middleware sees only the handshake. To ask it again, a socket sends a probe through the router
-//! that `serve` runs: a copy of the handshake, which the API returns instead of handling it.
+//! that `serve` runs: a copy of the handshake, which the API returns instead of handling it. The request that
+//! opens an event stream counts as its handshake.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -9,7 +10,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{ConnectInfo, Request};
-use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONNECTION, UPGRADE};
+use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, UPGRADE};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode};
 use axum::middleware::{Next, from_fn};
@@ -41,6 +42,9 @@ impl Api {
     /// The status 401 closes the socket, so that the client authenticates again.
     /// After 408, 429 or 5xx, the client retries. A route outside of the API with the same path would
     /// handle the request. This needs `serve`; under another server, the handshake gets 500.
+    ///
+    /// A stream of server-sent events likewise repeats its own request at each authentication, and ends if
+    /// that does not reach the API. Under another server, or with `false`, only `authenticate` runs again.
     pub fn socket_middleware(mut self, applies: bool) -> Self {
         self.socket_middleware = applies;
         self
@@ -51,17 +55,27 @@ impl Api {
 #[derive(Clone)]
 struct Probe;
 
+/// The extension of a system in which any request may open an event stream.
+struct StreamProbes;
+
 /// A handshake as it was before any middleware.
 struct Handshake {
     app: TowerToHyperService<Router>,
     request: Parts,
 }
 
-pub(super) fn apply<S: Clone + Send + Sync + 'static>(router: Router<S>, api: &Api) -> Router<S> {
-    if !api.has_websocket || !api.socket_middleware {
+pub(super) fn apply<S: Clone + Send + Sync + 'static>(
+    router: Router<S>,
+    api: &Api,
+    may_stream: bool,
+) -> Router<S> {
+    if !(api.has_websocket || may_stream) || !api.socket_middleware {
         return router;
     }
     api.system.insert_extension(Arc::new(Probe));
+    if may_stream {
+        api.system.insert_extension(Arc::new(StreamProbes));
+    }
     router.route_layer(from_fn(return_probe))
 }
 
@@ -79,12 +93,17 @@ pub(super) fn record_handshake(
     app: &TowerToHyperService<Router>,
     original: &mut Request,
 ) {
-    if !original.headers().contains_key(UPGRADE) || system.extension::<Probe>().is_none() {
+    // A client need not say that it expects events, so no header can select those requests.
+    let is_socket =
+        original.headers().contains_key(UPGRADE) && system.extension::<Probe>().is_some();
+    if !is_socket && system.extension::<StreamProbes>().is_none() {
         return;
     }
     let mut request = Request::new(()).into_parts().0;
     request.uri = original.uri().clone();
+    request.method = original.method().clone();
     request.headers = original.headers().clone();
+    request.headers.remove(CONTENT_LENGTH);
     request.extensions.insert(Probe);
     if let Some(&peer) = original.extensions().get::<ConnectInfo<SocketAddr>>() {
         request.extensions.insert(peer);
@@ -126,6 +145,10 @@ impl Handshake {
 /// The header that a socket's first message has supplied, as opposed to one that a middleware has set.
 #[derive(Clone)]
 pub(super) struct HelloAuthorization(pub(super) axum::http::HeaderValue);
+
+pub(super) fn can_probe(api: &Api, opened: &Parts) -> bool {
+    Handshake::of(api, opened).is_some()
+}
 
 pub(super) async fn authenticate(service: &Service, opened: &Parts) -> Result<Caller, Problem> {
     let Some(handshake) = Handshake::of(&service.api, opened) else {

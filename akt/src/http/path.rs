@@ -8,6 +8,7 @@ use percent_encoding::percent_decode_str;
 use super::operation::Kind;
 use super::problem::Problem;
 use super::query;
+use crate::wire::key_text::join_key_fields;
 
 /// Has a hyphen, so that it is not the name of an argument.
 pub(super) const KEY_PARAMETER: &str = "akt-key";
@@ -43,9 +44,9 @@ impl<'a> RoutePath<'a> {
 
     fn split(kind: &Kind, rest: &'a str) -> Option<Self> {
         let first = Self::split_at(kind, rest, rest.find('/')?)?;
-        // A proxy may decode the `%2F` in a compound key. No other key can span segments, so that a
-        // mistyped route does not call another grain.
-        if first.key.is_ok() || kind.method(&first.operation).is_some() {
+        // No other key than a compound one can span segments, so that a mistyped route does not call another grain.
+        let is_whole_key = first.key.is_ok() && !kind.has_compound_key;
+        if is_whole_key || kind.method(&first.operation).is_some() {
             return Some(first);
         }
         Self::split_at(kind, rest, rest.rfind('/')?)
@@ -80,20 +81,16 @@ fn query_key(kind: &Kind, uri: &Uri, has_query_keys: bool) -> Result<Option<Stri
     Err(Problem::invalid(KEY_PARAMETER, reason))
 }
 
+/// Reads a key that has a segment for each field, or whose whole text is in one segment.
 fn parse_key(kind: &Kind, text: &str) -> Result<String, Problem> {
     if text.split('/').any(str::is_empty) {
         return Err(Problem::invalid("key", "the path has an empty segment"));
     }
-    // Once decoded, such a slash would end the field, and the key would name another grain.
-    if let Some((earlier_fields, _)) = text.rsplit_once('/')
-        && (earlier_fields.contains("%2F") || earlier_fields.contains("%2f"))
-    {
-        return Err(Problem::invalid(
-            "key",
-            "only the last field of a key can contain `/`",
-        ));
-    }
-    let key = decode(text).and_then(|key| (kind.canonical_key)(&key));
+    let segments: Option<Vec<_>> = text.split('/').map(decode).collect();
+    let key = segments.and_then(|segments| match segments.as_slice() {
+        [whole] => (kind.canonical_key)(whole),
+        fields => (kind.canonical_key)(&join_key_fields(fields)),
+    });
     key.ok_or_else(Problem::invalid_key)
 }
 

@@ -11,6 +11,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::any;
+use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
 
@@ -57,12 +58,15 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
     access: Access,
     document: Value,
 ) -> Router<S> {
-    api.warn_of_ignored_serde();
+    api.review_serde();
     let own_routes = std::mem::take(&mut api.handwritten);
     let own_kind = own_routes.first().map(|_| handwritten::KIND);
     measures::declare(&api.system, api.kinds.keys().copied().chain(own_kind));
     let mut origins = api.origins.clone();
     origins.allows_all_verbs = !own_routes.is_empty();
+    let mut operations = api.kinds.values().flat_map(|kind| kind.operations.values());
+    let may_stream = !own_routes.is_empty()
+        || operations.any(|operation| matches!(operation.output, Output::Stream { .. }));
     let service = Arc::new(Service {
         fingerprint: client::fingerprint(&api).into(),
         budget: Budget::of(&api.system),
@@ -106,7 +110,7 @@ pub(super) fn router<S: Clone + Send + Sync + 'static>(
     };
     let router = router.route("/openapi.json", any(describe));
     let router = origins.apply(capacity::limit(router, Arc::clone(&service)));
-    middleware::apply(router, &service.api)
+    middleware::apply(router, &service.api, may_stream)
 }
 
 /// What an authorized request is addressed to.
@@ -247,6 +251,7 @@ impl Service {
                 Arc::<str>::from(target.method),
             )
         });
+        let caller = target.caller.clone();
         let mut upload = Upload::default();
         let invocation = if parts.method == Method::POST {
             let body = time::within(
@@ -276,6 +281,11 @@ impl Service {
             answer.await
         };
         match answer {
+            Ok(Answer::Stream(items)) => {
+                let items = socket::while_authenticated(self, parts, caller, items);
+                let items = items.map(Result::flatten).boxed();
+                self.respond(operation, Answer::Stream(items), last_id)
+            }
             Ok(answer) => self.respond(operation, answer, last_id),
             Err(problem) if problem.is_transient() && is_event_source(operation, &parts) => {
                 Ok(events::respond_with_failure(problem))

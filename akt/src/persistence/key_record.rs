@@ -8,6 +8,7 @@ use bytes::Bytes;
 use super::digest::Digest;
 use super::format::{self, TRANSACTION_METHOD};
 use super::journal::{bounded, millis};
+use super::key_scope::Owner;
 use super::record_kind::RecordKind;
 use super::store::{EntityId, IndexedStore, Record};
 use super::{DurableOptions, StoreError, renamed_keys};
@@ -20,6 +21,7 @@ const ARGUMENTS: &str = "akt.arguments";
 const CODECS: &str = "akt.codecs";
 const RETENTION: &str = "akt.retention";
 const HAS_MAX_AGE: &str = "akt.has_max_age";
+const IS_OF_CALLER: &str = "akt.of_caller";
 
 /// Carries the notes of a key without a reply: an empty variant that no reply type has.
 const NO_REPLY: &[u8] = b"\x0d\0\0\0\0\x0c\0akt.no_reply\0\0\0\0";
@@ -39,6 +41,8 @@ pub(super) struct KeyRecord {
     /// Its kind had a [maximum age](super::key_sweep) for keys at that time.
     pub(super) has_max_age: bool,
     pub(super) reply: Option<Bytes>,
+    /// `None` if akt 0.1 stored the key.
+    pub(super) owner: Option<Owner>,
     /// It belongs to a transaction, and a kind has been [renamed](renamed_keys) since.
     pub(super) precedes_rename: bool,
 }
@@ -66,6 +70,9 @@ impl KeyRecord {
         let codecs = codecs.map(|bytes| format::note(&bytes));
         let renamed = self.precedes_rename.then(|| format::note(&true));
         let has_max_age = self.has_max_age.then(|| format::note(&true));
+        let is_of_caller = self
+            .owner
+            .map(|owner| format::note(&(owner == Owner::Caller)));
         let mut notes = vec![
             Field {
                 names: TIME,
@@ -92,6 +99,10 @@ impl KeyRecord {
             names: HAS_MAX_AGE,
             value,
         }));
+        notes.extend(is_of_caller.as_deref().map(|value| Field {
+            names: IS_OF_CALLER,
+            value,
+        }));
         let reply = Composite::result(self.reply.as_deref().unwrap_or(NO_REPLY));
         let reply = Some(Bytes::from(reply.with_notes(&notes)));
         let Ok(data) = format::encode(&(self.number, reply)) else {
@@ -115,6 +126,16 @@ impl KeyRecord {
         let retention: Option<StoredRetention> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, RETENTION));
+        let is_of_caller: Option<bool> = noted
+            .as_ref()
+            .and_then(|noted| format::read_note(noted, IS_OF_CALLER));
+        let owner = is_of_caller.map(|is_of_caller| {
+            if is_of_caller {
+                Owner::Caller
+            } else {
+                Owner::Service
+            }
+        });
         let has_note = |name| noted.as_ref().is_some_and(|it| it.field(name).is_some());
         let precedes_rename = has_note(renamed_keys::NOTE);
         let has_max_age = has_note(HAS_MAX_AGE);
@@ -126,6 +147,7 @@ impl KeyRecord {
             retention: retention.map(Retention::from_stored),
             has_max_age,
             reply: reply.filter(|_| has_reply),
+            owner,
             precedes_rename,
         })
     }

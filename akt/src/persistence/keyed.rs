@@ -22,7 +22,7 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// Makes the call safe to retry: a durable actor runs the handler once per key, and a repeated
     /// call gets the stored reply.
     ///
-    /// Keys have 1 to 256 bytes and are scoped to the entity and the handler. By default, an entity
+    /// Keys have 1 to 256 bytes and are scoped to the entity, the handler and the [caller](crate::actor::Caller). By default, an entity
     /// remembers its last 1,024 keys and all that are younger than an hour, but none for much longer
     /// than 30 days. The call is serialized, so the target must be a grain or a `remote` actor.
     ///
@@ -152,9 +152,9 @@ impl<P: WireProtocol> Keyed<P> {
             key: self.key.clone(),
             body: key_alias::attach(&call.body, &self.notes),
         };
-        Ok(P::from_inbound(Box::new(
-            envelope.into_call(call.sink.take()),
-        )))
+        let mut envelope = envelope.into_call(call.sink.take());
+        super::key_scope::name_caller(&mut envelope, crate::actor::MessageContext::current());
+        Ok(P::from_inbound(Box::new(envelope)))
     }
 }
 

@@ -19,6 +19,9 @@ pub enum PubSubError {
     /// The node does not run pub/sub, or not yet.
     #[error("pub/sub has not been started; start it with `NodeBuilder::pubsub`")]
     NotStarted,
+    /// An `http(get)` handler tried to publish.
+    #[error("an `http(get)` handler cannot publish; make it `http`, which is a `POST`")]
+    InRead,
 }
 
 impl PubSubError {

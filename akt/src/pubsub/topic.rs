@@ -106,6 +106,9 @@ impl<M: Wire + Clone> ClusterTopic<M> {
 
     async fn acked(&self, message: M, id: Option<MessageId>) -> Result<Receipt, PubSubError> {
         let driver = &self.publisher.driver;
+        if crate::actor::call::message_context::is_reading() {
+            return Err(PubSubError::InRead);
+        }
         if driver.is_closed() {
             return Err(PubSubError::ShutDown);
         }

@@ -60,6 +60,12 @@ impl fmt::Debug for Hooks {
 }
 
 impl RemoteBuilder {
+    /// Returns `true` if an address to bind or to advertise is set.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn has_address(&self) -> bool {
+        self.bind.is_some() || self.advertise.is_some()
+    }
+
     pub(super) fn new() -> Self {
         Self {
             bind: None,
@@ -227,8 +233,7 @@ impl RemoteBuilder {
     /// actors an empty kind. None of these runs `#[on(call)]`, so for a kind with that hook, they are
     /// refused unless the node has a policy.
     ///
-    /// Unknown handlers are refused, and so are compound keys that are ambiguous because a part before the
-    /// last contains `/`. A client's call to another datacenter is checked by the member that forwards it,
+    /// Unknown handlers are refused. A client's call to another datacenter is checked by the member that forwards it,
     /// which must host the kind.
     pub fn authorize_call(
         mut self,

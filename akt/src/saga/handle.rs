@@ -132,7 +132,11 @@ impl<S: Saga> SagaRef<S> {
             } else {
                 self.host.result()
             };
-            match call.ask_without_default_timeout().await {
+            // `result_existing` takes `&mut Ctx`, but only reads.
+            let ask = crate::actor::Reading::suspend_around(async {
+                call.ask_without_default_timeout().await
+            });
+            match ask.await {
                 Err(fault) if fault.is_transient() => {
                     let terminated = time::within(STORE_RETRY, self.system.terminated());
                     if terminated.await.is_some() {

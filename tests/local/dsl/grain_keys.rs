@@ -42,7 +42,7 @@ fn keys_have_one_encoding_and_one_text() {
     let region = 1;
     let name = "a/b".to_owned();
     let parts: [&[u8]; 3] = [&sized(b"team"), &[1], &sized(b"a/b")];
-    check(Owner::Team { region, name }, "team/1/a/b", &parts);
+    check(Owner::Team { region, name }, "team/1/a%2Fb", &parts);
 
     check([0xab_u8; 32], &"ab".repeat(32), &[&[0xab; 32]]);
     check(7_usize, "7", &[&7_u64.to_be_bytes()]);
@@ -52,6 +52,43 @@ fn keys_have_one_encoding_and_one_text() {
     check(v4, "127.0.0.1", &[&sized(&v4.octets())]);
     check(IpAddr::V4(v4), "127.0.0.1", &[&sized(&v4.octets())]);
     check(IpAddr::V6(v6), "::1", &[&sized(&v6.octets())]);
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]
+struct Tenant(String);
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]
+struct File {
+    tenant: Tenant,
+    path: (String, String),
+}
+
+#[test]
+fn fields_are_escaped_once_and_a_lone_string_is_not() {
+    check("a/%".to_owned(), "a/%", &[&sized(b"a/%")]);
+    check(Tenant("a/%".into()), "a/%", &[&sized(b"a/%")]);
+    let fields = [
+        ("", ""),
+        ("a", "a"),
+        ("/", "%2F"),
+        ("%", "%25"),
+        ("%2F", "%252F"),
+        ("%/é", "%25%2Fé"),
+    ];
+    for (a, first) in fields {
+        for (b, second) in fields {
+            for (c, third) in fields {
+                let file = File {
+                    tenant: Tenant(a.into()),
+                    path: (b.into(), c.into()),
+                };
+                let [a, b, c] = [a, b, c].map(|field| sized(field.as_bytes()));
+                check(file, &format!("{first}/{second}/{third}"), &[&a, &b, &c]);
+            }
+        }
+    }
+    assert_eq!(File::parse_key("a/b/c/d"), None);
+    assert_eq!(<(u8, String)>::parse_key("1/50%"), Some((1, "50%".into())));
 }
 
 #[test]

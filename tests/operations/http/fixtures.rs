@@ -259,7 +259,7 @@ impl Probe {
     /// Streams the squares of the numbers up to `until`.
     #[handler(http(get))]
     pub fn squares(
-        &mut self,
+        &self,
         until: u8,
         #[rename_from = "after"] last_event_id: u64,
     ) -> Result<Streaming<u32>, String> {

@@ -1,28 +1,26 @@
 //! Requests as proxies and other clients write them, and the mistakes that are refused.
 
 use akt::prelude::*;
-use akt_tests::support::Wait;
 use serde_json::json;
 
 use crate::http::calls::ECHO;
 use crate::http::client::{JSON, problem, reply};
-use crate::http::fixtures::{Account, Server, authenticate};
+use crate::http::fixtures::{Server, authenticate};
 
 #[test]
 fn only_a_compound_key_spans_segments() {
-    let server = Server::single(|api| api.authorize(authenticate, |call| call.key() == "1/a/b"));
+    let server = Server::single(|api| api.authorize(authenticate, |call| call.key() == "1/a%2Fb"));
     let get = |path: &str| {
         let pending = server.begin("GET", path, &["Authorization: Bearer ada"], "");
         pending.response()
     };
-    for key in ["1/a/b", "1%2Fa%2Fb", "1/a%2Fb"] {
+    for key in ["1%2Fa%252Fb", "1/a%2Fb"] {
         assert_eq!(reply(get(&format!("/Probe/{key}/caller"))), "ada/customer/");
     }
     assert_eq!(server.activations(), 1);
     problem(&get("/Probe/1/a/caller"), 403, "forbidden");
     problem(&get("/Probe/1/caller"), 400, "invalid-input");
-    let refused = problem(&get("/Probe/1/a%2Fb/c/caller"), 400, "invalid-input");
-    assert!(refused.to_string().contains("only the last field"));
+    problem(&get("/Probe/1/a/b/caller"), 400, "invalid-input");
     for path in [
         "/Probe/1/a/nothing",
         "/Account/a/b/balance",
@@ -165,7 +163,7 @@ fn list_is_a_repeated_parameter_or_an_array() {
 }
 
 #[test]
-fn quoted_idempotency_key_equals_the_plain_one_and_that_of_0_1_2() {
+fn quoted_idempotency_key_equals_the_plain_one() {
     const PLAIN: &str = "Idempotency-Key: k1";
     const QUOTED: &str = "Idempotency-Key: \"k1\"";
     let server = Server::public();
@@ -173,18 +171,8 @@ fn quoted_idempotency_key_equals_the_plain_one_and_that_of_0_1_2() {
         let path = format!("/Account/{account}/deposit");
         reply(server.post_with(&path, &[key], json!({ "amount": 5 })))
     };
-    let quoted_on_0_1_2 = |account: &str| {
-        let account = server.system.grain::<Account>(account.into());
-        let key = "akt.http/66472d59fc442905d8d80917816a6afc";
-        server
-            .runtime
-            .wait(async { account.deposit(5).idempotency_key(key).await })
-    };
     assert_eq!([deposit("a", PLAIN), deposit("a", QUOTED)], ["5", "5"]);
     assert_eq!([deposit("b", QUOTED), deposit("b", PLAIN)], ["5", "5"]);
-    // akt 0.1.2 stored a quoted key with its quotes.
-    assert_eq!(quoted_on_0_1_2("c"), Ok(5));
-    assert_eq!(deposit("c", QUOTED), "5");
 
     let signal = |key: &str, is_granted: bool| {
         server.post_with(

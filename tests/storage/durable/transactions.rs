@@ -414,10 +414,7 @@ async fn stored_replies_go_only_to_their_caller() {
     };
     assert_eq!(read_as(Caller::new("ada")).await, Ok((10, 0)));
     a.add(1).await.unwrap();
-    assert_eq!(
-        read_as(Caller::new("eve")).await,
-        Err(TransactionError::KeyReused)
-    );
+    assert_eq!(read_as(Caller::new("eve")).await, Ok((11, 0)));
     let renewed = Caller::new("ada").with_claim("expires", "later");
     assert_eq!(read_as(renewed).await, Ok((10, 0)));
 }

@@ -81,7 +81,7 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
     let (arguments, _) = sent(handler);
     let conditions = &handler.method.forwarded.conditions;
     let variant = &handler.variant;
-    let call = call(block, &handler.method);
+    let call = as_read(block, handler, call(block, &handler.method));
     let akt = block.akt;
     let name = &handler.name;
     let begin = quote!(let __errors = #akt::ErrorCounter(&#name););
@@ -136,6 +136,20 @@ fn arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
         }
     };
     quote!(#conditions #protocol::#variant { #(#arguments,)* __reply } => { #open_views #body })
+}
+
+/// Makes the runtime refuse the writes of an `http(get)` handler, and of the future that it returns.
+fn as_read(block: &Block<'_>, handler: &Handler, call: TokenStream) -> TokenStream {
+    let akt = block.akt;
+    let http = handler.wire.http.as_ref();
+    if http.is_none_or(|http| http.get.is_none()) {
+        return call;
+    }
+    let call = quote!({ let __reading = #akt::Reading::enter(); #call });
+    if handler.method.is_async() || handler.answer == ReplyMode::Deferred {
+        return quote!(#akt::Reading::around(#call));
+    }
+    call
 }
 
 /// Converts what a handler returns to a `Result`.

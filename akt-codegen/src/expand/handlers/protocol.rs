@@ -7,7 +7,7 @@ use syn::ext::IdentExt;
 use crate::expand::generics;
 use crate::expand::handlers::context::{Block, sent};
 use crate::expand::handlers::{implement, options};
-use crate::model::handlers::{Handler, Reply};
+use crate::model::handlers::{Handler, Parameter, Reply};
 use crate::parse::reply::may_be_alias;
 
 /// Declares the enum.
@@ -154,19 +154,33 @@ fn inner_reference(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     }
 }
 
-/// Generates `Protocol::show`, which formats the unredacted arguments for logs.
+/// Generates `Protocol::show` and `Protocol::show_traced`.
 fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
+    let all = formatter(block, handlers, &quote!(show), |_| true);
+    let traced = formatter(block, handlers, &quote!(show_traced), |it| it.is_traced);
+    quote!(#all #traced)
+}
+
+/// Generates a method that formats the selected arguments, without their redacted values.
+fn formatter(
+    block: &Block<'_>,
+    handlers: &[Handler],
+    function: &TokenStream,
+    is_selected: fn(&Parameter) -> bool,
+) -> TokenStream {
     let akt = block.akt;
     let protocol = block.protocol;
     let hidden = implement::hidden(block);
     let arms: Vec<TokenStream> = handlers
         .iter()
-        .filter(|handler| handler.method.sent().next().is_some())
+        .filter(|handler| handler.method.sent().any(is_selected))
         .map(|handler| {
             let conditions = &handler.method.forwarded.conditions;
             let variant = &handler.variant;
-            let (idents, _) = sent(handler);
-            let shown = handler.method.sent().enumerate().map(|(index, sent)| {
+            let arguments = handler.method.sent().enumerate();
+            let selected: Vec<_> = arguments.filter(|(_, sent)| is_selected(sent)).collect();
+            let idents = selected.iter().map(|(_, sent)| &sent.ident);
+            let shown = selected.iter().map(|&(index, sent)| {
                 let ident = &sent.ident;
                 let name = sent.ident.unraw().to_string();
                 let value = if sent.redacted {
@@ -200,12 +214,12 @@ fn shown(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
         }
     });
     quote! {
-        fn show(&self, __formatter: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
+        fn #function(&self, __formatter: &mut ::core::fmt::Formatter<'_>) -> ::core::fmt::Result {
             use #akt::NoSchema as _;
             #hidden
             match self {
                 #(#arms,)*
-                #protocol::__Carried(__carried) => #akt::Protocol::show(&__carried.0, __formatter),
+                #protocol::__Carried(__carried) => #akt::Protocol::#function(&__carried.0, __formatter),
                 _ => ::core::result::Result::Ok(()),
             }
         }
@@ -372,7 +386,23 @@ fn gating(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
         .iter()
         .filter(|handler| !handler.method.is_mutable())
         .map(|handler| arm(handler, quote!(true)));
+    let writers: Vec<_> = handlers
+        .iter()
+        .filter(|handler| {
+            !handler.method.is_mutable() && handler.method.mutable_context().is_some()
+        })
+        .map(|handler| arm(handler, quote!(true)))
+        .collect();
+    let writers = (!writers.is_empty()).then(|| {
+        quote! {
+            #[inline]
+            fn takes_mutable_context(&self) -> ::core::primitive::bool {
+                match self { #(#writers)* _ => false }
+            }
+        }
+    });
     quote! {
+        #writers
         #[inline]
         fn defer(self, __target: &#akt::ActorRef<Self>) -> ::core::result::Result<#akt::DeferredSend, Self> {
             use #akt::NotGated as _;

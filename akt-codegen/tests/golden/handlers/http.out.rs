@@ -15,7 +15,7 @@ impl Account {
         clippy::needless_pass_by_value,
         clippy::unused_self
     )]
-    pub fn watch(&mut self, last_event_id: u64) -> Result<Streaming<u64>, Closed> {}
+    pub fn watch(&self, last_event_id: u64) -> Result<Streaming<u64>, Closed> {}
     #[allow(
         clippy::boxed_local,
         clippy::missing_const_for_fn,
@@ -257,6 +257,7 @@ const _: () = {
         fn is_read_only(&self) -> ::core::primitive::bool {
             match self {
                 __AccountProtocol::Balance { __reply, .. } => true,
+                __AccountProtocol::Watch { __reply, .. } => true,
                 _ => false,
             }
         }
@@ -404,14 +405,20 @@ const _: () = {
             match __message {
                 __AccountProtocol::Balance { days_ago, __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"balance");
-                    let __answer = Self::balance(self, days_ago);
+                    let __answer = {
+                        let __reading = ::akt::__private::Reading::enter();
+                        Self::balance(self, days_ago)
+                    };
                     __errors.disarm();
                     __reply.send(::core::result::Result::Ok(__answer));
                     __slot.done()
                 }
                 __AccountProtocol::Watch { last_event_id, __reply } => {
                     let __errors = ::akt::__private::ErrorCounter(&"watch");
-                    let __answer = Self::watch(self, last_event_id);
+                    let __answer = {
+                        let __reading = ::akt::__private::Reading::enter();
+                        Self::watch(self, last_event_id)
+                    };
                     __errors
                         .reply(
                             __reply,

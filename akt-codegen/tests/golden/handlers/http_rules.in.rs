@@ -6,6 +6,12 @@ impl Account {
     #[handler(http(get, watch))]
     pub fn reset(&mut self) {}
 
+    #[handler(http(get))]
+    pub fn visit(&self, ctx: &mut Ctx<Self>) {}
+
+    #[handler(http(get))]
+    pub fn follow(&mut self) -> Streaming<u64> {}
+
     #[handler(http(put))]
     pub fn replace(&mut self) {}
 

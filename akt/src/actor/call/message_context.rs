@@ -107,6 +107,8 @@ const IS_GATED: u8 = 2;
 const IS_FENCED: u8 = 4;
 /// A span is entered, and is not [hidden](trace::HiddenSpans).
 const IN_SPAN: u8 = 8;
+/// An `http(get)` handler is running.
+const IS_READING: u8 = 128;
 
 thread_local! {
     /// The flags share a byte, which every send checks.
@@ -504,7 +506,17 @@ pub(crate) fn set_gated(is_gated: bool) {
 /// Returns `true` if a send may have to be held or refused.
 #[inline]
 pub(crate) fn is_restricted() -> bool {
-    FLAGS.get() & (IS_GATED | IS_FENCED) != 0
+    FLAGS.get() & (IS_GATED | IS_FENCED | IS_READING) != 0
+}
+
+/// Returns `true` if this thread runs a handler that [must not write](super::reading).
+#[inline]
+pub(crate) fn is_reading() -> bool {
+    FLAGS.get() & IS_READING != 0
+}
+
+pub(super) fn set_reading(is_reading: bool) {
+    set_flag(IS_READING, is_reading);
 }
 
 #[cfg(feature = "cluster")]

@@ -18,6 +18,7 @@ use futures_util::future::BoxFuture;
 
 use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{self, uncarry};
+use crate::actor::call::reading::{Reading, may_write};
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::cell::message::{take, with_message};
@@ -142,6 +143,13 @@ impl<P: Protocol> ActorRef<P> {
     /// Delivers with a context, to a non-default mailbox, or from a fenced or durable actor.
     #[inline(never)]
     fn deliver_slowly(&self, message: P, when_full: WhenFull) -> Result<(), Unsent<P>> {
+        let is_reading = message_context::is_reading();
+        if is_reading && may_write(&message) {
+            let fault = SendFault::InRead;
+            return Err(Unsent { fault, message });
+        }
+        let _reading = is_reading.then(Reading::suspend);
+
         let mut message = Some(message);
         let result = match (restriction(), &self.target) {
             (Some(Restriction::Revoked), _) => Err(SendFault::NoQuorum),
@@ -185,7 +193,8 @@ impl<P: Protocol> ActorRef<P> {
                 // SAFETY: the cell is this reference's.
                 return unsafe { Self::push(cell, message, false) };
             }
-        } else if restriction().is_some() {
+        } else if restriction().is_some() || (message_context::is_reading() && may_write(&message))
+        {
             return self.deliver_slowly(message, WhenFull::Wait);
         }
         let port = match &self.target {
@@ -200,8 +209,14 @@ impl<P: Protocol> ActorRef<P> {
         if is_paced && let Some(caught_up) = port.pace() {
             caught_up.await;
         }
-        match port.deliver(message) {
-            Err(unsent) if unsent.fault.is_full() => port.deliver_waiting(unsent.message).await,
+        let delivered = {
+            let _reading = Reading::suspend();
+            port.deliver(message)
+        };
+        match delivered {
+            Err(unsent) if unsent.fault.is_full() => {
+                Reading::suspend_around(port.deliver_waiting(unsent.message)).await
+            }
             done => done,
         }
     }

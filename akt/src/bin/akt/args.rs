@@ -86,7 +86,7 @@ pub(crate) enum ClusterCommand {
     Explain {
         /// The kind's name, as `akt grains` prints it.
         kind: String,
-        /// The key. Separate the fields of a compound key with `/`.
+        /// The key. Separate the fields of a compound key with `/`. Inside a field, write `/` as `%2F` and `%` as `%25`.
         #[arg(allow_negative_numbers = true)]
         key: String,
     },

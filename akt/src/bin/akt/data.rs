@@ -106,7 +106,7 @@ pub(crate) enum DataCommand {
 pub(crate) struct Target {
     /// The kind's name, as `akt data kinds` prints it.
     kind: String,
-    /// The key. Separate the fields of a compound key with `/`.
+    /// The key. Separate the fields of a compound key with `/`. Inside a field, write `/` as `%2F` and `%` as `%25`.
     #[arg(allow_negative_numbers = true)]
     key: String,
     /// The key is its stored form in hexadecimal, as in `key_hex`.

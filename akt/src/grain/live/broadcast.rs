@@ -10,6 +10,7 @@ use futures_util::{Stream, StreamExt};
 use super::target::current_caller;
 use super::watch::{Decode, decode};
 use super::{Notice, Subscription, Target, broadcast_method};
+use crate::actor::call::message_context::is_reading;
 use crate::actor::cell::Base;
 use crate::actor::grant::is_revoked;
 use crate::actor::{AskFault, Caller, Ctx, SendFault, TypedRef};
@@ -32,7 +33,7 @@ impl<G: Grain> Ctx<G> {
     ///
     /// # Errors
     /// Fails if the value cannot be encoded in 64 KiB, if a durable handler has already broadcast
-    /// 1,024 values, or if a strict grain has lost its lease.
+    /// 1,024 values, if a strict grain has lost its lease, or in an `http(get)` handler.
     pub fn broadcast<T: Broadcast>(&self, value: &T) -> Result<(), SendFault> {
         let mut encoded = AlignedBuffer::new();
         Wire::encode_named(value, None, &mut encoded)?;
@@ -63,6 +64,9 @@ fn send(grain: &Base, name: &'static str, value: &[u8]) -> Result<(), SendFault>
             bytes: value.len(),
             limit: VALUE_BYTES,
         });
+    }
+    if is_reading() {
+        return Err(SendFault::InRead);
     }
     if is_revoked() {
         return Err(SendFault::NoQuorum);

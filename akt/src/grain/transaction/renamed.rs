@@ -28,9 +28,9 @@ impl FormerHolders {
         part: &Part,
         others: &[GrainCall],
     ) -> Result<(), AskFault> {
-        let Some(name) = part.key_name() else {
+        if !part.has_key() {
             return Ok(());
-        };
+        }
         // The order within a kind is the same under any name.
         let own = KindId::of(&part.entity().kind);
         if others.iter().all(|call| call.kind == own) {
@@ -48,11 +48,12 @@ impl FormerHolders {
         if holders.is_empty() {
             return Ok(());
         }
-        let is_held = renamed_keys::is_held(&journal, holders, name).await;
-        if is_held.map_err(unwritten)? {
-            Err(fault())
-        } else {
-            Ok(())
+        for name in part.key_names() {
+            let is_held = renamed_keys::is_held(&journal, holders.clone(), &name).await;
+            if is_held.map_err(unwritten)? {
+                return Err(fault());
+            }
         }
+        Ok(())
     }
 }

@@ -35,7 +35,7 @@ impl ActorSystem {
 /// ```
 /// use akt::prelude::*;
 ///
-/// #[grain(key = u64, durable)]
+/// #[grain(key = u64, name = "Account", durable)]
 /// #[derive(Default)]
 /// struct Account(u64);
 ///
@@ -112,6 +112,11 @@ impl<T, E> Transaction<T, E> {
 
     async fn run(self) -> Result<T, TransactionError<E>> {
         let mut encoded = self.encoded?;
+        if crate::actor::call::message_context::is_reading() {
+            return Err(TransactionError::Unsupported(
+                crate::actor::SendFault::InRead.to_string().into(),
+            ));
+        }
         // The handler's grain is locked, but not in lock order, and its changes commit separately.
         if Ticket::current().is_some() {
             let reason = "a durable handler cannot await a transaction; start it from the caller, \
@@ -127,6 +132,10 @@ impl<T, E> Transaction<T, E> {
             return encoded.read_empty();
         };
         let mut envelope = begin.envelope(self.key);
+        crate::persistence::key_scope::name_caller(
+            &mut envelope,
+            crate::actor::MessageContext::current(),
+        );
         let reply = encoded_reply(&mut envelope);
         let timeout = self
             .timeout

@@ -29,7 +29,10 @@ pub(super) fn write(shapes: &Shapes, kinds: &[ClientKind<'_>]) -> String {
             .map(|route| writer.method(route))
             .collect();
         interfaces.push(format!("export interface {name} {}\n\n", block(&methods)));
-        let key = writer.shape(kind.key, Direction::Input);
+        let mut key = writer.shape(kind.key, Direction::Input);
+        if kind.has_compound_key {
+            key.push_str(" | readonly (string | number | bigint | boolean)[]");
+        }
         members.push(format!(
             "{}: (key: {key}) => {name};",
             property(&kind.property)

@@ -14,6 +14,7 @@ pub(super) struct ClientKind<'a> {
     /// Its name in JavaScript.
     pub(super) property: String,
     pub(super) key: &'a Shape,
+    pub(super) has_compound_key: bool,
     pub(super) routes: Vec<Route<'a>>,
 }
 
@@ -43,6 +44,7 @@ pub(super) fn kinds(api: &Api) -> Vec<ClientKind<'_>> {
         name: kind.name,
         property: scope.reserve(kind.name),
         key: &kind.key,
+        has_compound_key: kind.has_compound_key,
         routes: routes(kind),
     });
     kinds.collect()

@@ -163,7 +163,7 @@ impl Writer<'_> {
             _ => self.unquoted(&kind.key),
         };
         let description = format!(
-            "The grain's key or the saga's ID, of at most {} bytes. Join the parts of a compound key with `/`.",
+            "The grain's key or the saga's ID, of at most {} bytes. Join the fields of a compound key with `/`. Inside a field, write `%` as `%25` and `/` as `%2F`.",
             GRAIN_KEY_BYTES - size_of::<u64>()
         );
         if self.api.has_query_keys {

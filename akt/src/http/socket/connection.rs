@@ -16,7 +16,7 @@ use hyper::upgrade::OnUpgrade;
 
 use super::dispatch;
 use super::exchanges::{Exchange, Exchanges, Outgoing};
-use super::identity::Identity;
+use super::identity::{Identity, close_for};
 use super::protocol::{CLOSING, Close, Command, Header, Id, PONG, Protocol, Reply};
 use super::slot::OpenViews;
 use super::transport::Transport;
@@ -200,10 +200,10 @@ impl Connection {
             return Ok(true);
         }
         let guarded = self.exchanges.guarded();
-        let Err(close) = self.identity.verify(&self.service, guarded).boxed().await else {
+        let Err(problem) = self.identity.verify(&self.service, guarded).boxed().await else {
             return Ok(true);
         };
-        self.begin_close(close).await?;
+        self.begin_close(close_for(&problem)).await?;
         Ok(false)
     }
 

@@ -1,4 +1,4 @@
-//! Authenticates a socket, and does so again when the result is too old.
+//! Authenticates a socket or an event stream, and does so again when the result is too old.
 
 use std::time::Duration;
 
@@ -37,12 +37,23 @@ impl Identity {
                 .insert(middleware::HelloAuthorization(value.clone()));
             request.headers.insert(AUTHORIZATION, value);
         }
-        let caller = authenticate(service, &request).await?;
+        let caller = middleware::authenticate(service, &request).await;
+        let caller = caller.map_err(|problem| close_for(&problem))?;
         Ok(Self {
             caller,
             request: (!service.is_public() || service.api.socket_middleware).then_some(request),
             verified: time::now(),
         })
+    }
+
+    /// Returns the identity of an event stream, whose `request` has just been authenticated.
+    pub(super) fn of_stream(service: &Service, request: Parts, caller: Caller) -> Self {
+        let is_checked = !service.is_public() || middleware::can_probe(&service.api, &request);
+        Self {
+            caller,
+            request: is_checked.then(|| Box::new(request)),
+            verified: time::now(),
+        }
     }
 
     pub(super) fn caller(&self) -> &Caller {
@@ -70,29 +81,23 @@ impl Identity {
         &mut self,
         service: &Service,
         subscriptions: Vec<CallInfo>,
-    ) -> Result<(), Close> {
+    ) -> Result<(), Problem> {
         let Some(request) = &self.request else {
             return Ok(());
         };
         // The open subscriptions were authorized with the old claims.
-        if authenticate(service, request).await? != self.caller {
-            return Err(Close::UNAUTHENTICATED);
+        if middleware::authenticate(service, request).await? != self.caller {
+            return Err(Problem::unauthenticated());
         }
         for call in &subscriptions {
-            let checked = middleware::check_call(&service.api, request, call).await;
-            checked.map_err(|problem| close_for(&problem))?;
+            middleware::check_call(&service.api, request, call).await?;
         }
         self.verified = time::now();
         Ok(())
     }
 }
 
-async fn authenticate(service: &Service, request: &Parts) -> Result<Caller, Close> {
-    let caller = middleware::authenticate(service, request).await;
-    caller.map_err(|problem| close_for(&problem))
-}
-
-fn close_for(problem: &Problem) -> Close {
+pub(super) fn close_for(problem: &Problem) -> Close {
     if problem.status().is_server_error() {
         Close::TRY_LATER
     } else {

@@ -12,6 +12,7 @@ mod fallback;
 mod identity;
 mod patch;
 mod protocol;
+mod reauthentication;
 mod slot;
 mod stream;
 mod transport;
@@ -22,6 +23,7 @@ use std::time::Duration;
 
 pub(super) use self::broadcast::Broadcast;
 pub(super) use self::fallback::open_checked;
+pub(super) use self::reauthentication::while_authenticated;
 pub(super) use self::upgrade::route;
 pub(super) use self::view::View;
 use super::Api;
@@ -33,7 +35,7 @@ use crate::grain::{Grain, GrainExt};
 use crate::system::ActorSystem;
 use crate::wire::{GrainKey, WireType};
 
-/// How long a socket trusts the result of `authenticate`, by default.
+/// How long a socket or an event stream trusts the result of `authenticate`, by default.
 pub(super) const REAUTHENTICATE_AFTER: Duration = Duration::from_secs(60);
 
 impl Api {
@@ -68,10 +70,11 @@ impl Api {
         self
     }
 
-    /// Sets how long a [WebSocket](Self::websocket) trusts its credentials. Defaults to 60 seconds.
+    /// Sets how long a [WebSocket](Self::websocket) or a stream of server-sent events trusts its credentials. Defaults to 60 seconds.
     ///
     /// After that, they are authenticated again before the socket accepts a request or sends an item,
-    /// and at once if it has subscriptions. It closes unless they still yield the same caller.
+    /// and at once if it has subscriptions. It closes unless they still yield the same caller. An event stream
+    /// ends in the same way, also that of a [hand-written route](Self::route).
     pub fn reauthenticate_after(mut self, age: Duration) -> Self {
         self.reauthenticate_after = age;
         self

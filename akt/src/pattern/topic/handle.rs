@@ -112,6 +112,14 @@ impl<M: Clone + Send + 'static> Topic<M> {
     ///
     /// Panics if cloning the message panics. Earlier subscribers have already received it.
     pub fn publish(&self, message: M) -> Published {
+        if crate::actor::call::message_context::is_reading() {
+            let fault = SendFault::InRead;
+            tracing::error!(topic = self.name(), %fault, "dropping a published message");
+            return Published {
+                taken: 0,
+                dropped: 1,
+            };
+        }
         match &self.relay {
             Some(relay) => relay.publish(self, message),
             None => {

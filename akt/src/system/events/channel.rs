@@ -142,6 +142,8 @@ impl<E: Send + Sync + 'static> Channel<E> {
         let Some(entries) = self.entries.lock().clone() else {
             return;
         };
+        // A read can cause the runtime's events, such as a dead letter.
+        let _reading = crate::actor::Reading::suspend();
         let event = Arc::new(event);
         for entry in entries.iter() {
             if !entry.offer(&event) {

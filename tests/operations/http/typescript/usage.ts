@@ -87,6 +87,7 @@ async function calls(api: Client, key: string) {
   equal((await failure(account.deposit({ amount: -1 }))).field, "amount");
   equal((await failure(api.Vault("bob").open())).code, "forbidden");
   equal(await api.Probe("1/a").caller(), "ada/customer/");
+  equal(await api.Probe([1, "a/b%"]).caller(), "ada/customer/");
 
   const review = api.Review(key);
   equal(await review.start({ pages: 3n }), true);

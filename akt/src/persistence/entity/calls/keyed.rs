@@ -12,29 +12,26 @@ use crate::actor::{AskFault, InboundCall, ReplySink, StoreError, StoreErrorKind}
 use crate::base::text::Sanitized;
 use crate::persistence::digest::Digest;
 use crate::persistence::entity::Entity;
-use crate::persistence::entity::proto::{Handled, Key};
+use crate::persistence::entity::proto::{Handled, Key, used_by_another_caller};
 use crate::persistence::format::{SAGA_KEY_PREFIX, rejected};
 use crate::persistence::key_alias;
+use crate::persistence::key_scope::KeyScope;
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 pub(super) fn admit_keyed(
     entity: &Entity,
-    text: Bytes,
+    key: Option<Key>,
     mut call: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
-    let request = key_alias::request_digest(&text, &call.body);
-    let mut core = entity.core();
-    let Some(key) = core.key(entity.methods, call.method, text) else {
-        drop(core);
+    let Some(key) = key else {
         // This refuses the call, and names the missing handler.
         decode(call);
         return;
     };
-    let key = key.with_alias_from(&call.body);
+    let request = key_alias::request_digest(&key.text, &call.body);
     let cx = entity.context();
-    let earlier = core.admit_key(&cx, &key);
-    drop(core);
+    let earlier = entity.core().admit_key(&cx, &key);
     let earlier = match earlier {
         Ok(earlier) => earlier,
         Err(error) => return refuse_keyed(entity, call, error),
@@ -62,28 +59,20 @@ pub(super) fn admit_keyed(
 }
 
 /// Replies to the envelope of a transaction and returns `true`, unless its key is new.
-///
-/// The stored response has the replies of grains that do not authorize this call, so a caller
-/// from outside the cluster gets it only if it is the `owner` that made the first one.
-pub(crate) fn repeat_transaction(
-    entity: &Entity,
-    key: &Key,
-    owner: Option<&Digest>,
-    envelope: &mut InboundCall,
-) -> bool {
+pub(crate) fn repeat_transaction(entity: &Entity, key: &Key, envelope: &mut InboundCall) -> bool {
     let earlier = entity.core().admit_key(&entity.context(), key);
     let Some(earlier) = earlier.transpose() else {
         return false;
     };
     let earlier = earlier.and_then(|earlier| {
-        let first = earlier.record.arguments.as_ref();
-        let is_same = |owner| first.is_some_and(|first| !first.differs(owner, || true));
-        let detail = "another caller has used this key";
-        // An erasure leaves neither the replies nor the owner.
-        if owner.is_none_or(is_same) || earlier.record.reply.is_none() {
-            return Ok(earlier);
+        // Only akt 0.1 stored arguments with a transaction's key, and they are a digest of its caller.
+        if let Some(first) = &earlier.record.arguments
+            && let Some(scope) = KeyScope::of(envelope)
+            && first.differs(&scope.transaction_digest(), || true)
+        {
+            return Err(used_by_another_caller());
         }
-        Err(StoreError::new(StoreErrorKind::KeyReused, detail))
+        Ok(earlier)
     });
     let caller = envelope.sink.take();
     match (earlier, caller) {
@@ -151,7 +140,7 @@ impl KeyedSink {
         let outcome = earlier.record.reply.ok_or_else(|| match earlier.running {
             Some(_) => AskFault::NoReply,
             None => AskFault::ReplyNotSent(
-                "this idempotency key was handled, but no reply was stored".into(),
+                "this idempotency key was handled, but no reply was stored for this caller".into(),
             ),
         });
         // The original call may be committed even if this step is not.

@@ -11,33 +11,45 @@ use self::keyed::admit_keyed;
 use self::stored::{admit_due, wake_at};
 use self::tasks::admit_report;
 use super::Entity;
-use super::proto::{DueToken, ReplyStep};
+use super::proto::{DueToken, Key, ReplyStep};
 use super::transaction::join::admit_transaction;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
 use crate::actor::remoting::transport::SAVE;
 use crate::actor::{AskFault, InboundCall, ReplySink, Ticket};
 use crate::persistence::format::{Envelope, MALFORMED_ENVELOPE, named_call};
+use crate::persistence::key_scope::KeyScope;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::task::Report;
+
+/// Returns the idempotency key in `opened`, which is the decoded `envelope`, as a key of its caller.
+fn key_of(entity: &Entity, envelope: &InboundCall, opened: &Envelope) -> Option<Key> {
+    if !matches!(opened, Envelope::Keyed { .. } | Envelope::Transaction(_)) {
+        return None;
+    }
+    let scope = KeyScope::of(envelope);
+    entity.core().key_in(entity.methods, opened, scope.as_ref())
+}
 
 /// Returns `false` if the store must be read before `envelope` can be opened.
 pub(super) fn is_known(entity: &Entity, envelope: &InboundCall) -> bool {
     let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late()) else {
         return true;
     };
+    let key = key_of(entity, envelope, &opened);
     let mut core = entity.core();
     if let Envelope::Task(report) = &opened {
         return Report::record_name(report).is_none_or(|name| core.pin_task(name));
     }
-    let key = core.key_in(entity.methods, &opened);
     key.is_none_or(|key| core.pin_key(key))
 }
 
 /// Adds the key in `envelope` to the next lookup.
 pub(super) fn want_key(entity: &Entity, envelope: &InboundCall) {
-    if let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late()) {
-        entity.core().want_key(entity.methods, &opened);
+    if let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late())
+        && let Some(key) = key_of(entity, envelope, &opened)
+    {
+        entity.core().want_key(key);
     }
 }
 
@@ -48,16 +60,17 @@ pub(super) fn poll_chain(entity: &Entity, envelope: &InboundCall) -> bool {
     let Some(opened @ Envelope::Transaction(_)) = opened else {
         return false;
     };
+    let key = key_of(entity, envelope, &opened);
     let mut core = entity.core();
-    let key = core.key_in(entity.methods, &opened);
     !core.waits().turn.is_queued() && core.poll_chain(key.as_ref(), entity.contests())
 }
 
 /// Returns the call in `envelope`, if its handler would run.
 pub(super) fn peek(entity: &Entity, envelope: &InboundCall) -> Option<InboundCall> {
     let opened = Envelope::decode(envelope)?;
+    let key = key_of(entity, envelope, &opened);
     let mut core = entity.core();
-    if let Some(key) = core.key_in(entity.methods, &opened)
+    if let Some(key) = key
         && !matches!(core.earlier_call(&entity.context(), &key), Ok(None))
     {
         return None;
@@ -93,11 +106,15 @@ pub(super) fn open(
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
     entity.core().note_envelope();
-    match Envelope::decode(&envelope) {
+    let opened = Envelope::decode(&envelope);
+    let key = opened
+        .as_ref()
+        .and_then(|opened| key_of(entity, &envelope, opened));
+    match opened {
         _ if envelope.is_late() => return envelope.drop_late(),
         _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
         None => return envelope.refuse(AskFault::Decode(MALFORMED_ENVELOPE.into())),
-        Some(Envelope::Keyed { method, key, body }) => {
+        Some(Envelope::Keyed { method, body, .. }) => {
             let call = named_call(method, body, envelope.sink.take()).with_origin_of(&envelope);
             admit_keyed(entity, key, call, decode);
         }
@@ -107,7 +124,7 @@ pub(super) fn open(
         Some(Envelope::Wake { now }) => wake_at(entity, now),
         Some(Envelope::Task(report)) => return admit_report(entity, &report, envelope, decode),
         Some(Envelope::Transaction(call)) => {
-            return admit_transaction(entity, call, envelope, decode);
+            return admit_transaction(entity, call, key, envelope, decode);
         }
         Some(Envelope::Load { .. }) => {}
         Some(Envelope::EraseDropped { from }) => {

@@ -316,7 +316,7 @@ impl Core {
         };
         self.chain.parts.push_back(Unresolved {
             step: number,
-            key: part.call.key.as_ref().map(|key| key.key.name.clone()),
+            key: part.call.key.as_ref().map(|key| key.stored().name.clone()),
             progress: Progress::Running,
             bytes: 0,
             counter: None,
@@ -388,7 +388,7 @@ impl Core {
             && !has_other_work
             && self.chain.has_parts()
             && !self.chain.is_broken
-            && key.is_none_or(|key| !self.chain.has_key(&key.name))
+            && key.is_none_or(|key| !key.spellings().any(|key| self.chain.has_key(&key.name)))
             && self.outputs.len() < DURABLE_PENDING_OUTPUTS
             && self.chain.has_capacity();
         let last = self.chain.parts.back();

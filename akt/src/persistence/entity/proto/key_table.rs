@@ -376,7 +376,7 @@ impl Keys {
                     || self
                         .pinned_alias
                         .as_ref()
-                        .is_some_and(|alias| alias.name == *name)
+                        .is_some_and(|alias| alias.spellings().any(|key| key.name == *name))
             }
             _ => true,
         });

@@ -10,9 +10,9 @@ use bytes::Bytes;
 use super::key_table::{Handled, Known};
 use super::step::ReplyStep;
 use super::{Context, Core};
-use crate::actor::StoreError;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::methods::{Handler, MethodTable};
+use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME,
 };
@@ -20,11 +20,11 @@ use crate::persistence::digest::Digest;
 use crate::persistence::format::{Envelope, SAGA_KEY_PREFIX, TRANSACTION_METHOD};
 use crate::persistence::journal::{millis, unavailable};
 use crate::persistence::key_record::{KeyRecord, Retention};
+use crate::persistence::key_scope::{KeyScope, Owner};
 #[cfg(feature = "saga")]
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record};
 use crate::persistence::{expiry, key_alias};
-use crate::wire::MethodId;
 
 /// An idempotency key of one handler.
 #[derive(Clone)]
@@ -33,8 +33,20 @@ pub(crate) struct Key {
     pub(crate) text: Bytes,
     /// The name of its record under the handler's current ID.
     pub(crate) name: Bytes,
-    /// [Another spelling](key_alias), under which a new key is stored.
+    role: Role,
+    /// The next spelling, which is an [alias](key_alias) or the key in [its caller's scope](KeyScope). A call looks
+    /// up all spellings, and is stored under the last.
     pub(super) alias: Option<Box<Self>>,
+}
+
+/// Which records under a spelling belong to the call.
+#[derive(Clone, Copy)]
+enum Role {
+    Own(Owner),
+    /// A caller's key without its scope, as akt 0.1 stored it. Only a record without an owner counts.
+    Unscoped {
+        may_get_reply: bool,
+    },
 }
 
 impl Key {
@@ -44,18 +56,57 @@ impl Key {
             handler,
             text,
             name,
+            role: Role::Own(Owner::Service),
             alias: None,
         }
     }
 
-    pub(crate) fn with_alias_from(mut self, arguments: &[u8]) -> Self {
+    fn with_alias_from(mut self, arguments: &[u8]) -> Self {
         let text = key_alias::read(&self.text, arguments);
         self.alias = text.map(|text| Box::new(Self::new(Arc::clone(&self.handler), text)));
         self
     }
 
+    fn in_scope(mut self, scope: &KeyScope) -> Self {
+        let next = match self.alias.take() {
+            Some(alias) => alias.in_scope(scope),
+            None => Self {
+                role: Role::Own(Owner::Caller),
+                ..Self::new(Arc::clone(&self.handler), scope.stored_text(&self.text))
+            },
+        };
+        self.alias = Some(Box::new(next));
+        self.role = Role::Unscoped {
+            may_get_reply: scope.has_derived(&self.text),
+        };
+        self
+    }
+
     pub(crate) fn spellings(&self) -> impl Iterator<Item = &Self> {
-        std::iter::once(self).chain(self.alias.as_deref())
+        std::iter::successors(Some(self), |key| key.alias.as_deref())
+    }
+
+    /// Returns the spelling under which a new call is stored.
+    pub(super) fn stored(&self) -> &Self {
+        self.spellings().last().unwrap_or(self)
+    }
+
+    /// Returns what a call may learn of the `earlier` one under this spelling, or `None` if that is unrelated.
+    fn repeated(&self, earlier: &Handled) -> Result<Option<Handled>, StoreError> {
+        match (self.role, earlier.record.owner) {
+            (Role::Own(own), Some(owner)) if own != owner => Err(used_by_another_caller()),
+            (Role::Own(_), _) => Ok(Some(earlier.clone())),
+            (Role::Unscoped { .. }, Some(_)) => Ok(None),
+            (Role::Unscoped { may_get_reply }, None) => {
+                let mut earlier = earlier.clone();
+                // `repeat_transaction` compares the digest of a transaction's caller.
+                let names_caller = self.is_of_transaction() && earlier.record.arguments.is_some();
+                if !may_get_reply && !names_caller {
+                    earlier.record.reply = None;
+                }
+                Ok(Some(earlier))
+            }
+        }
     }
 
     pub(crate) fn is_of_transaction(&self) -> bool {
@@ -81,6 +132,13 @@ impl Key {
     }
 }
 
+pub(crate) fn used_by_another_caller() -> StoreError {
+    StoreError::new(
+        StoreErrorKind::KeyReused,
+        "another caller has used this key",
+    )
+}
+
 impl Core {
     /// Leaves it to the store to know the keys that no step has yet to write. No write may be in flight.
     pub(super) fn forget_written_keys(&mut self) {
@@ -90,26 +148,27 @@ impl Core {
         });
     }
 
-    /// Returns `None` if no handler has this ID.
-    pub(crate) fn key(
+    /// Returns the key of the call in an envelope, or `None` if it has none or its handler is unknown.
+    pub(crate) fn key_in(
         &mut self,
         methods: &MethodTable,
-        method: MethodId,
-        text: Bytes,
+        envelope: &Envelope,
+        scope: Option<&KeyScope>,
     ) -> Option<Key> {
-        Some(Key::new(self.keys.handler(methods, method)?, text))
-    }
-
-    /// Returns the key of the call in an envelope.
-    pub(crate) fn key_in(&mut self, methods: &MethodTable, envelope: &Envelope) -> Option<Key> {
-        match envelope {
-            Envelope::Keyed { method, key, body } => Some(
-                self.key(methods, *method, key.clone())?
-                    .with_alias_from(body),
-            ),
-            Envelope::Transaction(call) => self.key(methods, TRANSACTION_METHOD, call.key.clone()?),
-            _ => None,
-        }
+        let key = match envelope {
+            Envelope::Keyed { method, key, body } => {
+                Key::new(self.keys.handler(methods, *method)?, key.clone()).with_alias_from(body)
+            }
+            Envelope::Transaction(call) => {
+                let text = call.key.clone()?;
+                Key::new(self.keys.handler(methods, TRANSACTION_METHOD)?, text)
+            }
+            _ => return None,
+        };
+        Some(match scope {
+            Some(scope) => key.in_scope(scope),
+            None => key,
+        })
     }
 
     /// Returns `true` if the next call's key is known. Otherwise, a lookup must [begin](Self::begin_lookup).
@@ -118,10 +177,8 @@ impl Core {
     }
 
     /// Adds the key of a later call to that lookup.
-    pub(crate) fn want_key(&mut self, methods: &MethodTable, envelope: &Envelope) {
-        if let Some(key) = self.key_in(methods, envelope) {
-            self.keys.want(key);
-        }
+    pub(crate) fn want_key(&mut self, key: Key) {
+        self.keys.want(key);
     }
 
     /// The actor handles no message until [`end_lookup`](Self::end_lookup). An earlier write may still
@@ -155,8 +212,10 @@ impl Core {
                 (Some(Known::Failed(error)), _) => return Err(error.clone().unwritten()),
                 (Some(Known::Absent), Some(_)) => {}
                 (Some(Known::Handled(call)), Some(counter)) => {
-                    if Retention::of(cx.options).keeps(&call.record, counter.count, cx.now) {
-                        return Ok(Some(call.clone()));
+                    if Retention::of(cx.options).keeps(&call.record, counter.count, cx.now)
+                        && let Some(earlier) = key.repeated(call)?
+                    {
+                        return Ok(Some(earlier));
                     }
                 }
                 _ => return Err(unavailable("the idempotency key was not looked up")),
@@ -184,9 +243,12 @@ impl Core {
         arguments: Option<Digest>,
         reply: Option<Bytes>,
     ) {
-        let key = match key.alias {
-            Some(alias) => *alias,
-            None => key,
+        let mut key = key;
+        while let Some(next) = key.alias {
+            key = *next;
+        }
+        let Role::Own(owner) = key.role else {
+            unreachable!("invariant: the last spelling of a key is the caller's own");
         };
         let now = cx.now;
         let retention = Retention::of(cx.options);
@@ -211,6 +273,7 @@ impl Core {
             retention: Some(retention),
             has_max_age: cx.expires_keys,
             reply,
+            owner: Some(owner),
             precedes_rename: false,
         };
         counter.count += 1;
@@ -249,7 +312,7 @@ impl Core {
     /// Takes back the key that the running step has added, so that a retry runs the handler again.
     pub(crate) fn release_key(&mut self, key: &Key) {
         self.step.counter = None;
-        for name in key.spellings().flat_map(Key::names) {
+        for name in key.stored().names() {
             self.keys.remove(&name);
             self.revert_call_record(&name);
         }
@@ -263,21 +326,20 @@ impl Core {
         key: &Key,
         reply: Option<&Bytes>,
     ) {
-        for key in key.spellings() {
-            let call = self.keys.handled_mut(key);
-            // A refused claim has removed the key, so a retry may have added it again.
-            let Some(call) = call.filter(|call| call.running == Some(step.number)) else {
-                continue;
-            };
-            call.running = None;
-            call.record.reply = reply
-                .filter(|reply| reply.len() <= IDEMPOTENCY_REPLY_BYTES)
-                .cloned();
-            if call.record.reply.is_some() {
-                let records: Vec<_> = key.records(id, &call.record).collect();
-                for record in records {
-                    self.put_with_reply(step, record);
-                }
+        let key = key.stored();
+        let call = self.keys.handled_mut(key);
+        // A refused claim has removed the key, so a retry may have added it again.
+        let Some(call) = call.filter(|call| call.running == Some(step.number)) else {
+            return;
+        };
+        call.running = None;
+        call.record.reply = reply
+            .filter(|reply| reply.len() <= IDEMPOTENCY_REPLY_BYTES)
+            .cloned();
+        if call.record.reply.is_some() {
+            let records: Vec<_> = key.records(id, &call.record).collect();
+            for record in records {
+                self.put_with_reply(step, record);
             }
         }
     }

@@ -66,7 +66,7 @@ pub(crate) use self::inbox::DueToken;
 use self::inbox::Inbox;
 use self::key_table::Counter;
 pub(crate) use self::key_table::{Handled, Keys, Known};
-pub(crate) use self::keys::{Key, Lookup};
+pub(crate) use self::keys::{Key, Lookup, used_by_another_caller};
 pub(crate) use self::numbers::{Epoch, EventNumber, Sequence};
 pub(crate) use self::outputs::Decided;
 use self::outputs::Outputs;

@@ -6,62 +6,30 @@ use bytes::Bytes;
 
 use super::Request;
 use crate::actor::durable::StepNumber;
-use crate::actor::durable::methods::Canonical;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::{AskFault, InboundCall, ReplySink};
-use crate::base::identity::Identity;
-use crate::persistence::digest::Digest;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::calls::keyed::repeat_transaction;
 use crate::persistence::entity::calls::reply_with;
 use crate::persistence::entity::proto::Key;
-use crate::persistence::format::{TRANSACTION_METHOD, TransactionCall, named_call, note, rejected};
+use crate::persistence::format::{TransactionCall, named_call, rejected};
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 /// The call that began a part.
 pub(crate) struct PartCall {
     pub(crate) request: Request,
-    pub(crate) key: Option<TransactionKey>,
-}
-
-pub(crate) struct TransactionKey {
-    pub(crate) key: Key,
-    /// A hash of the caller, unless that is internal. It takes the place of the arguments.
-    pub(super) owner: Option<Digest>,
-}
-
-/// Leaves out the claims, which may change between an attempt and its retry.
-fn owner_of(envelope: &InboundCall) -> Option<Digest> {
-    let context = envelope.context_with_caller()?;
-    let caller = Some(context.caller()).filter(|caller| !caller.is_internal())?;
-    let user = caller.user().map(str::to_owned);
-    let datacenter = caller.datacenter().map(str::to_owned);
-    let names = note(&(user, datacenter, caller.certificate_names().to_vec()));
-    // A user could choose a name with another's digest. So `ordered` adds a collision-resistant hash,
-    // which a key that was stored before akt 0.1.4 lacks.
-    let Identity(identity) = Identity::of(&[&names]);
-    let canonical = Canonical {
-        unordered: names,
-        ordered: Some(Bytes::copy_from_slice(&identity.to_be_bytes())),
-    };
-    Some(Digest::new(0, &canonical))
+    pub(crate) key: Option<Key>,
 }
 
 pub(crate) fn admit_transaction(
     entity: &Entity,
     call: TransactionCall,
+    key: Option<Key>,
     mut envelope: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
-    let key = call
-        .key
-        .and_then(|text| entity.core().key(entity.methods, TRANSACTION_METHOD, text));
-    let key = key.map(|key| TransactionKey {
-        key,
-        owner: owner_of(&envelope),
-    });
-    if let Some(TransactionKey { key, owner }) = &key
-        && repeat_transaction(entity, key, owner.as_ref(), &mut envelope)
+    if let Some(key) = &key
+        && repeat_transaction(entity, key, &mut envelope)
     {
         return;
     }

@@ -18,7 +18,6 @@ use futures_util::FutureExt;
 use futures_util::future::Shared;
 use tokio::sync::oneshot;
 
-use self::join::TransactionKey;
 #[cfg(feature = "cluster")]
 pub(crate) use self::part::conflict;
 pub(in crate::persistence) use self::queue::CommitQueue;
@@ -28,7 +27,7 @@ use super::driver::writes::WriteNotice;
 use super::lock::Waits;
 #[cfg(feature = "cluster")]
 pub(crate) use super::proto::aborted;
-use super::proto::{NewPart, PartEnd, ReminderChanges, dependent_abort};
+use super::proto::{Key, NewPart, PartEnd, ReminderChanges, dependent_abort};
 use crate::actor::durable::StepNumber;
 use crate::actor::{AskFault, Caller, MessageContext, StoreError, StoreErrorKind};
 
@@ -51,7 +50,7 @@ pub(crate) struct Part {
     pub(crate) request: Request,
     /// The handler's result in the named encoding.
     pub(crate) reply: Bytes,
-    key: Option<TransactionKey>,
+    key: Option<Key>,
     /// The handler's changes have yet to be prepared.
     has_changes: bool,
     has_claims: bool,

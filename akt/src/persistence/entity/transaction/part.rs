@@ -12,7 +12,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 
-use super::join::TransactionKey;
 use super::queue::commit_in_order;
 use super::{LocalPart, Part, Prepared, Resolution};
 use crate::actor::{StoreError, StoreErrorKind};
@@ -39,9 +38,10 @@ impl Part {
         self.key.is_some()
     }
 
-    /// Returns the name of the idempotency key's record.
-    pub(crate) fn key_name(&self) -> Option<&Bytes> {
-        Some(&self.key.as_ref()?.key.name)
+    /// Returns the name of the idempotency key's record under each of its spellings.
+    pub(crate) fn key_names(&self) -> Vec<Bytes> {
+        let spellings = self.key.iter().flat_map(|key| key.spellings());
+        spellings.map(|key| key.name.clone()).collect()
     }
 
     pub(crate) async fn store_id(&self) -> Result<u64, StoreError> {
@@ -140,8 +140,8 @@ impl Part {
         let is_unchanged = !take(&mut self.has_changes);
         let mut submission = {
             let mut core = entity.core();
-            if let Some(TransactionKey { key, owner }) = self.key.take() {
-                core.add_key(&entity.context(), key, owner, response.cloned());
+            if let Some(key) = self.key.take() {
+                core.add_key(&entity.context(), key, None, response.cloned());
             }
             // The commit is shared, so the budget of this grain's call does not judge it.
             core.waits().turn.budget = None;

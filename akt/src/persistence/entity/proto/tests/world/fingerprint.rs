@@ -96,7 +96,7 @@ hash_as! {
     );
     Key: |it| (&it.name, &it.alias);
     KeyRecord: |it| it.encode();
-    PartCall: |it| it.key.as_ref().map(|key| &key.key);
+    PartCall: |it| it.key.as_ref();
     // The history only grows, so the size of a copy identifies it.
     Undo: |it| (it.size(), discriminant(&it.discard));
     UndoFlag: |it| (it.is_settable(), it.is_set());
