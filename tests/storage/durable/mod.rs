@@ -51,6 +51,7 @@ mod postgres_cost;
 #[cfg(unix)]
 mod postgres_failover;
 mod postgres_maintenance;
+mod postgres_partitions;
 #[cfg(unix)]
 mod postgres_pooler;
 #[cfg(unix)]

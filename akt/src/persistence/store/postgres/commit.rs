@@ -557,7 +557,7 @@ impl<'a> Statement<'a> {
         self.text += &format!(
             ", outdated AS (
                 SELECT e.* FROM {rows}, LATERAL (
-                    SELECT ctid AS id, position > coalesce((
+                    SELECT tableoid AS relation, ctid AS id, position > coalesce((
                         SELECT min(position) FROM akt_offsets o WHERE (o.kind, o.slice) = (e.kind, e.slice)
                     ), position) AS is_unread
                     FROM akt_events e
@@ -568,11 +568,11 @@ impl<'a> Statement<'a> {
                     ), 0) ORDER BY number OFFSET 0
                 ) e WHERE {IS_ACCEPTED}
             ), trimmed AS (
-                DELETE FROM akt_events
-                WHERE ctid = ANY (ARRAY (SELECT id FROM outdated WHERE NOT is_unread))
+                DELETE FROM akt_events USING outdated
+                WHERE (tableoid, ctid) = (relation, id) AND NOT is_unread
             ), expired AS (
-                UPDATE akt_events SET is_expired = true
-                WHERE ctid = ANY (ARRAY (SELECT id FROM outdated WHERE is_unread))
+                UPDATE akt_events SET is_expired = true FROM outdated
+                WHERE (tableoid, ctid) = (relation, id) AND is_unread
             )"
         );
     }

@@ -62,16 +62,16 @@ impl EntryStore for PostgresStore {
     fn remove_ranges(&self, ranges: Vec<RangeRemoval>) -> StoreFuture<'_, ()> {
         // `OFFSET 0` makes each range one index scan, whatever the table's statistics are.
         const DELETE: &str = "
-            DELETE FROM akt_records WHERE ctid = ANY (ARRAY (
-                SELECT r.ctid FROM unnest(
+            WITH found (relation, id) AS MATERIALIZED (
+                SELECT r.tableoid, r.ctid FROM unnest(
                     $1::text[], $2::bytea[], $3::bytea[], $4::bytea[], $5::text[], $6::bytea[], $7::bytea[]
                 ) w (kind, key, first, before, task_kind, task_key, task_name), LATERAL (
-                    SELECT ctid FROM akt_records
+                    SELECT tableoid, ctid FROM akt_records
                     WHERE kind = w.kind AND key = w.key AND name >= w.first AND name < w.before OFFSET 0
                 ) r WHERE (
                     SELECT TRUE FROM akt_records WHERE (kind, key, name) = (w.task_kind, w.task_key, w.task_name)
                 )
-            ))";
+            ) DELETE FROM akt_records USING found WHERE (tableoid, ctid) = (relation, id)";
         Box::pin(async move {
             let kinds: Vec<_> = ranges.iter().map(|it| &*it.entity.kind).collect();
             let keys: Vec<_> = ranges.iter().map(|it| &*it.entity.key).collect();

@@ -139,13 +139,13 @@ impl IndexedStore for PostgresStore {
     fn remove(&self, records: Vec<Record>) -> StoreFuture<'_, ()> {
         // Skipping locked rows rules out a deadlock with an entity's write.
         const DELETE: &str = "
-            DELETE FROM akt_records WHERE ctid = ANY (ARRAY (
-                SELECT r.ctid
+            WITH found (relation, id) AS MATERIALIZED (
+                SELECT r.tableoid, r.ctid
                 FROM unnest($1::text[], $2::bytea[], $3::bytea[], $4::bytea[]) w (kind, key, name, data), LATERAL (
-                    SELECT ctid FROM akt_records
+                    SELECT tableoid, ctid FROM akt_records
                     WHERE (kind, key, name, data) = (w.kind, w.key, w.name, w.data) FOR UPDATE SKIP LOCKED
                 ) r
-            ))";
+            ) DELETE FROM akt_records USING found WHERE (tableoid, ctid) = (relation, id)";
         Box::pin(async move {
             let kinds: Vec<_> = records.iter().map(|record| &*record.entity.kind).collect();
             let keys: Vec<_> = records.iter().map(|record| &*record.entity.key).collect();

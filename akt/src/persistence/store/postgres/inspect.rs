@@ -95,14 +95,16 @@ impl InspectableStore for PostgresStore {
     fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
         // Skipping locked rows rules out a deadlock with a batch of writes.
         const DELETE: &str = "
-            DELETE FROM akt_entities WHERE ctid = ANY (ARRAY (
-                SELECT e.ctid FROM unnest($2::bytea[], $3::bigint[], $4::bigint[]) w (key, epoch, sequence), LATERAL (
-                    SELECT ctid FROM akt_entities e WHERE (kind, key, epoch, sequence) = ($1, w.key, w.epoch, w.sequence)
+            WITH found (relation, id) AS MATERIALIZED (
+                SELECT e.tableoid, e.ctid
+                FROM unnest($2::bytea[], $3::bigint[], $4::bigint[]) w (key, epoch, sequence), LATERAL (
+                    SELECT tableoid, ctid FROM akt_entities e
+                    WHERE (kind, key, epoch, sequence) = ($1, w.key, w.epoch, w.sequence)
                     AND (SELECT TRUE FROM akt_records r WHERE r.kind = e.kind AND r.key = e.key LIMIT 1) IS NULL
                     AND (SELECT TRUE FROM akt_events v WHERE v.kind = e.kind AND v.key = e.key ORDER BY number LIMIT 1) IS NULL
                     FOR UPDATE OF e SKIP LOCKED
                 ) e
-            ))";
+            ) DELETE FROM akt_entities USING found WHERE (tableoid, ctid) = (relation, id)";
         Box::pin(async move {
             let keys: Vec<_> = rows.iter().map(|row| &*row.key).collect();
             let epochs: Vec<_> = rows.iter().map(|row| int(row.epoch)).collect();

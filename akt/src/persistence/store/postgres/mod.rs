@@ -128,14 +128,13 @@ impl PostgresStore {
     ///
     /// `keyword=value` pairs work too. In a URL, a repeated `host`, `hostaddr` or `port` adds to the list, and with
     /// several hosts, `target_session_attrs` defaults to `read-write`. If the URL names a host, variables may not
-    /// change its address, port or database, and `PGSSLCRL`, `PGSSLCRLDIR`, `PGREQUIREAUTH` and `PGREQUIREPEER` are
-    /// ignored with a warning. Each address gets 2 s to log in, and the last one of a single host 8 s (2 s for TCP),
-    /// unless `connect_timeout` is set.
+    /// change its address, port or database. `PGSSLCRL`, `PGSSLCRLDIR`, `PGREQUIREAUTH` and `PGREQUIREPEER` are errors.
+    /// `PGTZ`, `PGDATESTYLE` and `PGGEQO` are not read, so put such settings in `options`. Each address gets 2 s to log
+    /// in, and the last one of a single host 8 s (2 s for TCP), unless `connect_timeout` is set.
     ///
     /// A TLS root file also admits self-signed certificates, those with only a common name, and version 1 ones whose
-    /// issuer it contains. A failed check or an unusable file never leads to plain text. A missing client
-    /// certificate is a warning, and a missing key or named root file an error. But `require` only warns of a root
-    /// file that a variable or service names, and checks the issuer once it exists.
+    /// issuer it contains. A failed check or an unusable file never leads to plain text, and a named file that is
+    /// missing is an error.
     ///
     /// # Errors
     /// Fails if the URL is invalid, the server cannot be reached or lacks the system columns `ctid`
@@ -493,10 +492,10 @@ impl Store for PostgresStore {
         limit: usize,
     ) -> StoreFuture<'a, Claimed> {
         const CLAIM: &str = "
-            UPDATE akt_records SET wake = $3 WHERE ctid = ANY (ARRAY (
-                SELECT ctid FROM akt_records WHERE kind = $1 AND wake BETWEEN $5 AND $2
+            WITH found (relation, id) AS MATERIALIZED (
+                SELECT tableoid, ctid FROM akt_records WHERE kind = $1 AND wake BETWEEN $5 AND $2
                 ORDER BY wake LIMIT $4 FOR UPDATE SKIP LOCKED
-            )) RETURNING key";
+            ) UPDATE akt_records SET wake = $3 FROM found WHERE (tableoid, ctid) = (relation, id) RETURNING key";
         const NEXT: &str = "
             SELECT wake FROM akt_records WHERE kind = $1 AND wake BETWEEN $2 AND $3 ORDER BY wake LIMIT 1";
         Box::pin(async move {

@@ -42,6 +42,8 @@ const STATEMENT_TIMEOUT: Duration = Duration::from_secs(8);
 /// The settings for akt's own statements.
 ///
 /// They look rows up by key, and fixed plans keep it that way while a table outgrows its statistics.
+/// One that changes the rows that it has found joins on `(tableoid, ctid)`, because partitions repeat a `ctid`.
+/// No index serves that join, so its only plan is a lookup of each row.
 /// They stop waiting for a lock early, so that one locked row does not delay a batch for long.
 const OWN_STATEMENTS: &[&str] = &[
     "plan_cache_mode = force_generic_plan",

@@ -117,15 +117,15 @@ impl ProjectionStore for PostgresStore {
 
     fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
         const DELETE: &str = "
-            DELETE FROM akt_events WHERE ctid = ANY (ARRAY (
-                SELECT e.ctid FROM akt_slices s, LATERAL (
-                    SELECT ctid FROM akt_events
+            WITH found (relation, id) AS MATERIALIZED (
+                SELECT e.tableoid, e.ctid FROM akt_slices s, LATERAL (
+                    SELECT tableoid, ctid FROM akt_events
                     WHERE is_expired AND (slice, kind) = (s.slice, s.kind) AND position <= coalesce((
                         SELECT min(position) FROM akt_offsets WHERE (kind, slice) = (s.kind, s.slice)
                     ), s.position)
                     LIMIT $2 FOR UPDATE SKIP LOCKED
                 ) e WHERE s.kind = $1 LIMIT $2
-            )) RETURNING true";
+            ) DELETE FROM akt_events USING found WHERE (tableoid, ctid) = (relation, id) RETURNING true";
         Box::pin(async move {
             if polls::has_expired_events(&self.readers, kind).await == Some(false) {
                 return Ok(0);

@@ -297,12 +297,31 @@ impl SecondaryIndexStore for PostgresStore {
     }
 
     fn drop_index(&self, index: IndexId, limit: usize) -> StoreFuture<'_, bool> {
+        // This returns a row if the index has more than a page of values.
+        const DELETE_PAGE: &str = "
+            WITH target AS (
+                UPDATE akt_indexes i SET state = 'stale' WHERE (kind, name) = ($1, $2)
+                AND EXISTS (SELECT FROM akt_index_values WHERE index_id = i.id OFFSET $3) RETURNING id
+            ), found (relation, id) AS MATERIALIZED (
+                SELECT tableoid, ctid FROM akt_index_values WHERE index_id = (SELECT id FROM target)
+                LIMIT $3 FOR UPDATE SKIP LOCKED
+            ), deleted AS (
+                DELETE FROM akt_index_values USING found WHERE (tableoid, ctid) = (relation, id)
+            ) SELECT FROM target";
+        // The function that akt 0.1 has stored deletes by `ctid` alone if the index has more values
+        // than its last argument.
         const DROP: &str = "SELECT akt_drop_index($1, $2, $3)";
         Box::pin(async move {
             let kind = &*index.kind;
             let name = &*index.name;
+            let page = self
+                .query_indexes(Some(WRITERS), DELETE_PAGE, &[&kind, &name, &int(limit)])
+                .await?;
+            if !page.is_empty() {
+                return Ok(false);
+            }
             let rows = self
-                .query_indexes(Some(WRITERS), DROP, &[&kind, &name, &int(limit)])
+                .query_indexes(Some(WRITERS), DROP, &[&kind, &name, &i64::MAX])
                 .await?;
             Ok(rows.first().is_none_or(|row| row.get(0)))
         })

@@ -97,18 +97,13 @@ BEGIN
     UPDATE akt_indexes SET progress = new_progress WHERE (kind, name) = (of_kind, of_name);
 END $$;
 
-CREATE FUNCTION akt_drop_index(of_kind TEXT, of_name TEXT, page BIGINT) RETURNS BOOLEAN
+-- The last argument is unused. It keeps the signature of the function that akt 0.1 has stored.
+CREATE FUNCTION akt_drop_index(of_kind TEXT, of_name TEXT, BIGINT) RETURNS BOOLEAN
 LANGUAGE plpgsql SET lock_timeout = '250ms' AS $$
 DECLARE
     target BIGINT := (SELECT id FROM akt_indexes WHERE (kind, name) = (of_kind, of_name));
 BEGIN
-    IF EXISTS (SELECT FROM akt_index_values WHERE index_id = target OFFSET page) THEN
-        UPDATE akt_indexes SET state = 'stale' WHERE (kind, name, id) = (of_kind, of_name, target);
-        DELETE FROM akt_index_values WHERE ctid = ANY (ARRAY (
-            SELECT ctid FROM akt_index_values WHERE index_id = target LIMIT page FOR UPDATE SKIP LOCKED
-        ));
-        RETURN false;
-    ELSIF target IS NOT NULL THEN
+    IF target IS NOT NULL THEN
         -- Waits for the writers that may still add values.
         LOCK akt_indexes IN SHARE ROW EXCLUSIVE MODE;
         DELETE FROM akt_index_values WHERE index_id = target;
