@@ -3,6 +3,7 @@
 //! This module computes tick times from an expression and a time zone. The system's scheduler, or
 //! an actor's timer, runs the schedule.
 
+mod ambiguity;
 mod quartz;
 
 use std::fmt;
@@ -13,6 +14,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 
 use crate::actor::{Actor, Call, TimerSetup, TypedRef};
+use crate::base::limits::CRON_EXPRESSION_BYTES_MAX;
 use crate::system::SystemExt;
 use crate::system::scheduler::{
     MissedTickPolicy, Options, Plan, ScheduleError, ScheduleKind, Scheduler, Scheduling, Timetable,
@@ -38,10 +40,13 @@ use crate::system::scheduler::{
 /// Each field is a number, a range (`1-5`), a list (`1,3`), a step (`*/5`, `2/5`) or `*`. Months
 /// and weekdays also accept names (`JAN`, `MON`), and Sunday is 0 or 7. `L` is the last day, `15W`
 /// the weekday nearest the 15th, and `5#2` the second Friday. If both day fields are restricted,
-/// either may match. In those fields, `?` means `*`. The aliases `@hourly`, `@daily`, `@weekly`,
-/// `@monthly` and `@yearly` are supported.
+/// either may match, unless the weekdays start with `+`. In those fields, `?` means `*`. The aliases
+/// `@hourly`, `@daily`, `@weekly`, `@monthly` and `@yearly` are supported.
 ///
 /// Quartz numbers the weekdays differently. Use [`Cron::parse_quartz`] for its expressions.
+///
+/// An expression has at most 1,024 bytes. One that other schedulers would fire on other days is an
+/// error: a `?` with a numeric weekday, or two restricted day fields of which one is a step of `*`.
 ///
 /// # Daylight saving
 /// An expression with a single hour, minute and second fires once per matching day. If that time is
@@ -62,21 +67,12 @@ pub struct Cron {
 impl Cron {
     /// Parses an expression for the IANA time zone `zone`, such as `UTC` or `Europe/Berlin`.
     ///
-    /// Uses the system's time zone database, or a bundled one if that lacks the zone. Logs a warning if
-    /// the expression has both a `?` and a numeric weekday, which suggests that it is for Quartz.
+    /// Uses the system's time zone database, or a bundled one if that lacks the zone.
     ///
     /// # Errors
-    /// Fails if the expression is invalid or the time zone is unknown.
+    /// Fails if the expression is invalid, ambiguous or too long, or the time zone is unknown.
     pub fn parse(expression: &str, zone: &str) -> Result<Self, ScheduleError> {
-        let cron = Self::read(expression, zone, false)?;
-        if looks_like_quartz(expression) {
-            tracing::warn!(
-                expression,
-                "cron weekdays count from Sunday = 0, not from 1 as in Quartz; use weekday names or \
-                 the Quartz dialect"
-            );
-        }
-        Ok(cron)
+        Self::read_new(expression, zone, false)
     }
 
     /// Parses a Quartz expression, in which Sunday is 1 and the seconds are required.
@@ -85,9 +81,27 @@ impl Cron {
     /// `FRI-MON`. An offset from the last day, such as `L-2`, is not supported.
     ///
     /// # Errors
-    /// Fails if the expression is invalid or the time zone is unknown.
+    /// Fails if the expression is invalid, too long or restricts both day fields, or the time zone is unknown.
     pub fn parse_quartz(expression: &str, zone: &str) -> Result<Self, ScheduleError> {
-        Self::read(expression, zone, true)
+        Self::read_new(expression, zone, true)
+    }
+
+    /// Adds the checks that a stored expression skips, because it must keep its ticks.
+    fn read_new(expression: &str, zone: &str, is_quartz: bool) -> Result<Self, ScheduleError> {
+        if expression.len() > CRON_EXPRESSION_BYTES_MAX {
+            return Err(ScheduleError::Expression {
+                expression: expression.chars().take(QUOTED_CHARS).chain(['…']).collect(),
+                reason: format!("it is longer than {CRON_EXPRESSION_BYTES_MAX} bytes"),
+            });
+        }
+        let cron = Self::read(expression, zone, is_quartz)?;
+        match ambiguity::find(expression, is_quartz) {
+            Some(reason) => Err(ScheduleError::Expression {
+                expression: expression.to_owned(),
+                reason: reason.to_owned(),
+            }),
+            None => Ok(cron),
+        }
     }
 
     /// Returns the expression and its dialect as one string.
@@ -172,14 +186,8 @@ impl Cron {
 #[cfg(any(feature = "persistence", feature = "cluster"))]
 const QUARTZ: &str = "quartz:";
 
-fn looks_like_quartz(expression: &str) -> bool {
-    let fields: Vec<&str> = expression.split_whitespace().collect();
-    let weekdays = fields.get(5).or(fields.get(4)).copied().unwrap_or_default();
-    let mut days = weekdays
-        .split(',')
-        .filter_map(|item| item.split(['/', '#']).next());
-    expression.contains('?') && days.any(|day| day.contains(|c: char| c.is_ascii_digit()))
-}
+/// How much of an overlong expression its error quotes.
+const QUOTED_CHARS: usize = 40;
 
 impl fmt::Debug for Cron {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

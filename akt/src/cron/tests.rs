@@ -268,7 +268,7 @@ fn quartz_counts_weekdays_from_one() {
 
 #[test]
 fn the_standard_dialect_keeps_its_weekdays_and_accepts_steps_and_years() {
-    let cron = Cron::parse("0 0 9 ? * 2-6", "UTC").unwrap();
+    let cron = Cron::parse("0 0 9 * * 2-6", "UTC").unwrap();
     assert_eq!(first_week(&cron), ["Thu", "Fri", "Sat", "Tue", "Wed"]);
     let start = "2026-01-01T00:00:00Z";
     check(
@@ -281,14 +281,57 @@ fn the_standard_dialect_keeps_its_weekdays_and_accepts_steps_and_years() {
         times("0 0 0 1 1 ? 2030", "UTC", start, 2),
         ["2030-01-01T00:00:00Z"]
     );
-    for (expression, warns) in [
-        ("0 0 9 ? * 2-6", true),
-        ("0 9 ? * MON,3", true),
-        ("0 0 9 ? * 6L 2030", true),
-        ("0 0 9 ? * FRI#2", false),
-        ("0 0 9 * * 2-6", false),
-        ("0 0 9 1 1 ? 2030", false),
+}
+
+#[test]
+fn ambiguous_days_are_refused() {
+    for (expression, reason) in [
+        ("0 0 9 ? * 2", Some("Quartz")),
+        ("0 0 9 ? * 2-6", Some("Quartz")),
+        ("0 9 ? * MON,3", Some("Quartz")),
+        ("0 0 9 ? * 6L 2030", Some("Quartz")),
+        ("0 9 */2 * MON", Some("both day fields")),
+        ("0 0 9 1-7 * */2", Some("both day fields")),
+        ("0 0 9 ? * FRI#2", None),
+        ("0 0 9 ? * */2", None),
+        ("0 0 9 * * 2-6", None),
+        ("0 0 9 1 1 ? 2030", None),
+        ("0 9 */2 * *", None),
+        ("0 9 */2 * +MON", None),
+        ("0 9 1-31/2 * MON", None),
+        ("@weekly", None),
     ] {
-        assert_eq!(super::looks_like_quartz(expression), warns, "{expression}");
+        match (Cron::parse(expression, "UTC"), reason) {
+            (Ok(_), None) => {}
+            (Err(error), Some(reason)) if error.to_string().contains(reason) => {}
+            (parsed, _) => panic!("{expression}: {parsed:?}"),
+        }
+    }
+    assert!(Cron::parse_quartz("0 0 9 15 * 2", "UTC").is_err());
+}
+
+#[test]
+fn overlong_expression_is_refused_with_a_short_error() {
+    let longest = format!("{:>1024}", "0 9 * * * *");
+    for parse in [Cron::parse, Cron::parse_quartz] {
+        assert!(parse(&longest, "UTC").is_ok());
+        assert!(parse(&format!(" {longest}"), "UTC").is_err());
+        let huge = format!("0 0 0 1 1 * {}1", "1-5000,".repeat(140_000));
+        let error = parse(&huge, "UTC").unwrap_err().to_string();
+        assert!(error.contains("1024 bytes") && error.len() < 200, "{error}");
+    }
+}
+
+#[test]
+#[cfg(any(feature = "persistence", feature = "cluster"))]
+fn stored_expression_keeps_its_days() {
+    for stored in [
+        "0 0 9 ? * 2".to_owned(),
+        format!("0 0 9 * * {}2", "2,".repeat(1000)),
+    ] {
+        assert_eq!(
+            first_week(&Cron::from_stored(&stored, "UTC").unwrap()),
+            ["Tue"]
+        );
     }
 }

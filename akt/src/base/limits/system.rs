@@ -66,6 +66,10 @@ pub(crate) const SHUTDOWN_LISTED: usize = 32;
 /// `ActorSystemBuilder::max_schedules`.
 pub(crate) const SCHEDULES_MAX: usize = 1_000_000;
 
+/// Maximum length of a cron expression, in bytes. It admits a list of every value in each field but the year.
+#[cfg(feature = "cron")]
+pub(crate) const CRON_EXPRESSION_BYTES_MAX: usize = 1024;
+
 /// Minimum schedule interval, equal to the timer resolution.
 pub(crate) const SCHEDULE_INTERVAL_MIN: Duration = Duration::from_millis(1);
 
