@@ -1,15 +1,34 @@
 //! Errors that keep their sources, through an ask and between nodes.
 
+use std::any::Any;
 use std::error::Error;
+use std::io;
 
 use crate::actor::error::AskError;
 
 type BoxError = Box<dyn Error + Send + Sync>;
 
+/// Returns the source of a handler's error. That need not implement `Error`, so only the types whose
+/// job is to carry causes are recognized.
+pub(super) fn source_of(error: &dyn Any) -> Option<&(dyn Error + 'static)> {
+    if let Some(error) = error.downcast_ref::<anyhow::Error>() {
+        error.source()
+    } else if let Some(error) = error.downcast_ref::<BoxError>() {
+        error.source()
+    } else if let Some(error) = error.downcast_ref::<io::Error>() {
+        error.source()
+    } else if let Some(error) = error.downcast_ref::<AskError<anyhow::Error>>() {
+        error.source()
+    } else {
+        error.downcast_ref::<AskError<BoxError>>()?.source()
+    }
+}
+
 impl<E: Into<BoxError>> AskError<E> {
     /// Converts this to an error that has the [sources](Error::source) of the handler's error.
     ///
-    /// Write `call.await.map_err(AskError::chained)?` to pass them on to `anyhow` or a boxed error.
+    /// Write `call.await.map_err(AskError::chained)?` to pass them on to `anyhow` or a boxed error. A plain `?`
+    /// does that too, if the handler's error is itself one of those.
     #[must_use]
     pub fn chained(self) -> ChainedError {
         ChainedError(self.into_handler().map_or_else(BoxError::from, E::into))

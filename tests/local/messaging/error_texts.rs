@@ -54,6 +54,7 @@ fn send_faults() -> Vec<SendFault> {
         SendFault::Backpressure,
         SendFault::NotRouted(NotRouted::NoRoutees),
         SendFault::NotRouted(NotRouted::NotCloneable),
+        SendFault::NotRouted(NotRouted::NoKey),
     ]
 }
 

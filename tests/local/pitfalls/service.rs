@@ -273,6 +273,37 @@ fn a_hook_can_fail_with_anyhow() {
 }
 
 #[test]
+fn question_mark_keeps_the_causes_of_a_general_error() {
+    fn shown<E>(error: E) -> String
+    where
+        E: std::fmt::Debug + std::fmt::Display + Send + Sync + 'static,
+    {
+        format!("{:#}", anyhow::Error::from(AskError::Handler(error)))
+    }
+    let with_context = || anyhow::Error::from(disk_full()).context("no invoice");
+    let boxed = Box::<dyn std::error::Error + Send + Sync>::from(disk_full());
+    assert_eq!(
+        shown(with_context()),
+        "no invoice: saving failed: disk full"
+    );
+    assert_eq!(
+        shown(AskError::Handler(with_context())),
+        "no invoice: saving failed: disk full"
+    );
+    assert_eq!(shown(boxed), "saving failed: disk full");
+    assert_eq!(
+        shown(std::io::Error::other(disk_full())),
+        "saving failed: disk full"
+    );
+    assert_eq!(
+        shown(ErrorChain::from(disk_full())),
+        "saving failed: disk full"
+    );
+    assert_eq!(shown("sold out"), "sold out");
+    assert_eq!(AskError::Handler(with_context()).to_string(), "no invoice");
+}
+
+#[test]
 fn an_ask_can_keep_the_sources_of_its_error() {
     let shown = |error| format!("{:#}", anyhow::Error::from(error));
     in_virtual_time(async |system| {

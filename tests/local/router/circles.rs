@@ -59,8 +59,8 @@ fn deadlock_through_single_target_router_is_detected_immediately() {
             group(of(&system), &[&b]),
             group(of(&system).random(), &[&b]),
             group(of(&system).least_mailbox(), &[&b]),
-            group(of(&system).consistent_hash(), &[&b]),
-            group(of(&system).bounded_hash(), &[&b]),
+            group(of(&system).consistent_hash().key_by(|_| Some(0)), &[&b]),
+            group(of(&system).bounded_hash().key_by(|_| Some(0)), &[&b]),
             group(of(&system), &[&inner.reference()]),
         ];
         for router in &routers {

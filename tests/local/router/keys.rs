@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::hash::{BuildHasherDefault, Hasher};
 
-use akt::actor::SendFault;
+use akt::actor::{NotRouted, SendFault};
 use akt::pattern::router::Router;
 use akt::prelude::*;
-use akt_tests::support::{Warnings, in_virtual_time, soon};
+use akt_tests::support::{in_virtual_time, soon};
 
 use super::{Shop, Worker, events, hold_all, next, pool, routed};
 
@@ -119,16 +119,23 @@ fn same_key_keeps_order_and_waits_for_routee() {
 }
 
 #[test]
-fn messages_without_key_use_round_robin() {
+fn message_without_a_key_is_refused() {
     in_virtual_time(|system| async move {
-        let logs = Warnings::capture();
-        let shop = Shop::default();
-        let builder = pool(&system, 3).consistent_hash();
-        let workers = builder.spawn_with(shop.factory()).await.unwrap();
-        for me in [0, 1, 2, 0, 1, 2] {
-            assert_eq!(workers.count().await.unwrap(), me);
+        let builder = || Router::<Worker>::pool(&system).size(3);
+        let misspelled = builder().consistent_hash();
+        let misspelled = misspelled.key_by(|message| message.argument::<u64>("numbr").copied());
+        for builder in [
+            builder().consistent_hash(),
+            builder().bounded_hash(),
+            misspelled,
+        ] {
+            let workers = builder.spawn_with(Shop::default().factory()).await.unwrap();
+            let fault = SendFault::NotRouted(NotRouted::NoKey);
+            assert_eq!(workers.work(7).tell().unwrap_err().fault(), &fault);
+            assert_eq!(workers.work(7).await, Err(AskError::NotSent(fault)));
+            assert_eq!(routed(&workers.stats()), [0, 0, 0]);
+            assert!(workers.keyed(&7).work(7).await.is_ok());
         }
-        assert_eq!(logs.take().matches("without a key").count(), 1);
     });
 }
 
@@ -236,8 +243,8 @@ fn a_pool_that_is_found_by_name_routes_by_the_computed_key() {
             // An explicit key takes precedence.
             assert_eq!(workers.keyed(&0_u64).work(key).await, Ok(owners[&0]));
         }
-        // A message without the argument is routed round-robin.
-        assert_ne!(found.count().await, found.count().await);
+        let no_key = AskError::NotSent(NotRouted::NoKey.into());
+        assert_eq!(found.count().await, Err(no_key));
 
         assert!(!found.is_stopped());
         workers.stop();

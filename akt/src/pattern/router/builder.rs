@@ -73,7 +73,7 @@ macro_rules! strategies {
         /// hashing strategies. This also covers a pool that was found by its name, on any node.
         ///
         /// `key` runs on the sender's thread, or on the thread that receives a remote call, so it must
-        /// not block. If it returns `None` or panics, the message is routed round-robin. It is not told
+        /// not block. If it returns `None` or panics, the message is refused. It is not told
         /// the message's sender or a backlog.
         ///
         /// ```

@@ -26,7 +26,7 @@ pub enum Routing {
     LeastMailbox,
     /// Selects a routee by consistent hashing of the key given to
     /// [`Router::keyed`](super::Router::keyed), or computed by [`key_by`](super::PoolBuilder::key_by).
-    /// Messages without a key are routed round-robin.
+    /// A message without a key is refused with [`NoKey`](crate::actor::NotRouted::NoKey).
     ConsistentHash,
     /// Like [`ConsistentHash`](Self::ConsistentHash), but skips to the next routee on the ring if
     /// the owner's load exceeds `factor` times the mean.

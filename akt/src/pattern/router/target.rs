@@ -6,7 +6,7 @@ use std::cell::Cell;
 use std::fmt;
 use std::num::NonZeroU64;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Once, OnceLock};
+use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
 use smallvec::SmallVec;
@@ -19,7 +19,6 @@ use crate::actor::{
     Terminated, Unsent, Waiting, WireProtocol, inspect_message,
 };
 use crate::base::panic::contain;
-use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::pattern::router::event::RouterEvent;
 use crate::pattern::router::fan_out::{AskPermit, late};
@@ -52,7 +51,6 @@ pub(super) struct Core<P> {
     pub(super) supervisor: OnceLock<AnyRef>,
     /// How many routees without a name have been added.
     unnamed: AtomicU64,
-    missing_key_warning: Once,
     /// Lets the key function read a message. Only the router's creator knows that the protocol allows it.
     erase: fn(&mut Option<P>) -> &mut dyn AnyMessage,
 }
@@ -83,7 +81,6 @@ impl<P: Protocol> Core<P> {
             is_pool,
             supervisor: OnceLock::new(),
             unnamed: AtomicU64::new(0),
-            missing_key_warning: Once::new(),
             erase: |message| message,
             system: system.clone(),
         }
@@ -272,14 +269,9 @@ impl<P: Protocol + Send> Target<P> {
                 return self.bounded(table, factor, hash, message);
             }
             (Routing::ConsistentHash | Routing::BoundedHash { .. }, None) => {
-                self.core.missing_key_warning.call_once(|| {
-                    tracing::warn!(
-                        router = %Sanitized(&self.core.path),
-                        "a hashing router got a message without a key, and routes such messages \
-                         round-robin; set `key_by`, or send through `Router::keyed`"
-                    );
-                });
-                turns.in_turn(count)
+                let fault = NotRouted::NoKey.into();
+                let unsent = Unsent { fault, message };
+                return Err(Refused { unsent, full: None });
             }
             (Routing::Random, _) => turns.random_index(count),
             (Routing::LeastMailbox, _) => {
