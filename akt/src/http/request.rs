@@ -23,9 +23,18 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
 }
 
+/// Returns `true` for `application/json`, and for types such as `application/cloudevents+json`.
 fn is_json(headers: &HeaderMap) -> bool {
     let media_type = header(headers, CONTENT_TYPE.as_str()).and_then(|text| text.split(';').next());
-    media_type.is_some_and(|text| text.trim().eq_ignore_ascii_case("application/json"))
+    let Some((kind, subtype)) = media_type.and_then(|text| text.trim().split_once('/')) else {
+        return false;
+    };
+    // A list could start with a type that a browser sends without a CORS preflight.
+    let is_single = !subtype.contains([',', '/', ' ', '\t']);
+    let syntax = subtype
+        .rsplit_once('+')
+        .map_or(subtype, |(_, suffix)| suffix);
+    is_single && kind.eq_ignore_ascii_case("application") && syntax.eq_ignore_ascii_case("json")
 }
 
 /// Returns `true` for a `POST` that another site could have made with the user's cookies.

@@ -153,11 +153,24 @@ fn requests_have_limits() {
     problem(&send(&[JSON], &tree(16)), 400, "invalid-input");
     problem(&send(&[JSON], &"[".repeat(1000)), 400, "invalid-input");
     problem(&send(&[JSON], &" ".repeat(1001)), 413, "too-large");
-    problem(
-        &send(&["Content-Type: text/plain"], &tree(1)),
-        415,
-        "not-json",
-    );
+    for (media_type, is_json) in [
+        ("application/cloudevents+json; charset=utf-8", true),
+        ("Application/VND.API+JSON", true),
+        ("text/plain", false),
+        ("text/plain; a=application/b+json", false),
+        ("application/json-seq", false),
+        (
+            "application/x-www-form-urlencoded, application/b+json",
+            false,
+        ),
+    ] {
+        let response = send(&[&format!("Content-Type: {media_type}")], &tree(1));
+        if is_json {
+            assert_eq!(response.status, 200, "{media_type}");
+        } else {
+            problem(&response, 415, "not-json");
+        }
+    }
 
     let balance = |headers: &[&str]| {
         server
