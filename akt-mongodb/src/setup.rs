@@ -8,8 +8,8 @@ use akt::persistence::store::SLICES;
 use futures_util::TryStreamExt;
 use mongodb::bson::{Bson, Document, doc};
 use mongodb::options::{
-    Acknowledgment, ClientOptions, DriverInfo, ReadConcern, ReadPreference, SelectionCriteria,
-    WriteConcern,
+    Acknowledgment, ClientOptions, ConnectionString, DriverInfo, ReadConcern, ReadPreference,
+    SelectionCriteria, WriteConcern,
 };
 use mongodb::{Client, Collection, Database};
 use tokio::time::{Instant, sleep_until};
@@ -68,6 +68,7 @@ impl Deployment {
             ));
         };
         check_options(&options)?;
+        check_timeouts(&ConnectionString::parse(url).map_err(url_error)?)?;
         options.write_concern = Some(majority());
         // The driver would let a default override the level of a snapshot session.
         options.read_concern = None;
@@ -245,6 +246,25 @@ pub(crate) fn majority() -> WriteConcern {
     let mut concern = WriteConcern::majority();
     concern.journal = Some(true);
     concern
+}
+
+/// The store replaces the write concern with its own, and the driver does not limit the wait for a connection.
+fn check_timeouts(url: &ConnectionString) -> Result<(), StoreError> {
+    if url
+        .write_concern
+        .as_ref()
+        .is_some_and(|concern| concern.w_timeout.is_some())
+    {
+        return Err(invalid(
+            "the store sets its own time limits; remove `wtimeoutMS` from the URL",
+        ));
+    }
+    if url.wait_queue_timeout().is_some() {
+        return Err(invalid(
+            "the store sets its own time limits; remove `waitQueueTimeoutMS` from the URL",
+        ));
+    }
+    Ok(())
 }
 
 fn check_options(options: &ClientOptions) -> Result<(), StoreError> {

@@ -118,10 +118,6 @@ impl Store for MongoStore {
         only_shard(&self.backend.routes(), writes).map_or(0, |shard| xxh3_64(shard.as_bytes()))
     }
 
-    fn allows_env_override(&self) -> bool {
-        false
-    }
-
     fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
         self.run(Needs::Nothing, Repeatable, move |backend| async move {
             backend.server_time().await

@@ -34,6 +34,9 @@ async fn unsafe_write_concern() {
     let url = set.url("akt");
     check_refused(&format!("{url}&w=1"), "majority").await;
     check_refused(&format!("{url}&journal=false"), "journal").await;
+    for timeout in ["wtimeoutMS", "waitQueueTimeoutMS"] {
+        check_refused(&format!("{url}&{timeout}=100"), timeout).await;
+    }
     MongoStore::connect(&format!("{url}&w=majority"))
         .await
         .unwrap();

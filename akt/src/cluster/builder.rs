@@ -30,6 +30,9 @@ pub struct ClusterBuilder {
     settings: Settings,
     data_dir: Option<PathBuf>,
     lease: LeaseLength,
+    seeds: BTreeSet<String>,
+    suspect_after: Option<Duration>,
+    down_after: Option<Duration>,
     invalid: Option<String>,
 }
 
@@ -39,12 +42,15 @@ impl ClusterBuilder {
             settings: Settings::default(),
             data_dir: None,
             lease: LeaseLength::default(),
+            seeds: BTreeSet::new(),
+            suspect_after: None,
+            down_after: None,
             invalid: None,
         }
     }
 
-    /// Sets the seeds as `host:port`, in place of any [`discovery`](Self::discovery) provider. Names
-    /// are resolved continuously.
+    /// Sets the seeds as `host:port`. Names are resolved continuously. The start fails if there is also
+    /// a [`discovery`](Self::discovery) provider.
     ///
     /// Give every node the same list. A new cluster forms once a majority of the seeds is running.
     pub fn seeds(mut self, hosts: impl IntoIterator<Item: ToString>) -> Self {
@@ -52,22 +58,13 @@ impl ClusterBuilder {
         if let Some(host) = hosts.iter().find(|host| !dns::is_host_port(host)) {
             self.invalid = Some(format!("seed {host:?}: expected host:port"));
         }
-        if self.settings.discovery.is_some() && self.settings.seed_count == 0 {
-            tracing::warn!("the discovery provider is ignored because seeds are set; remove one");
-        }
-        self.settings.seed_count = hosts.len();
-        self.settings.discovery =
-            (!hosts.is_empty()).then(|| Provider(Arc::new(Static::new(hosts))));
+        self.seeds = hosts;
         self
     }
 
     /// Finds other nodes through `provider`. Requires [`expected_size`](Self::expected_size).
     pub fn discovery(mut self, provider: impl Discovery) -> Self {
-        if self.settings.seed_count > 0 {
-            tracing::warn!("`seeds` is ignored because a discovery provider is set; remove one");
-        }
         self.settings.discovery = Some(Provider(Arc::new(provider)));
-        self.settings.seed_count = 0;
         self
     }
 
@@ -129,8 +126,40 @@ impl ClusterBuilder {
         self
     }
 
+    /// Applies the settings that depend on each other, or returns how they conflict.
+    fn combine(&mut self) -> Result<(), &'static str> {
+        let settings = &mut self.settings;
+        if !self.seeds.is_empty() {
+            if settings.discovery.is_some() {
+                return Err("`seeds` or AKT_SEEDS cannot be combined with `discovery`; remove one");
+            }
+            settings.seed_count = self.seeds.len();
+            let seeds = Static::new(std::mem::take(&mut self.seeds));
+            settings.discovery = Some(Provider(Arc::new(seeds)));
+        }
+
+        if settings.gossip_interval < SHORTEST_INTERVAL {
+            return Err("`gossip_interval` or AKT_GOSSIP_INTERVAL must be at least 10 ms");
+        }
+        match (self.suspect_after, self.down_after) {
+            (Some(suspect), Some(down)) if down < suspect => {
+                return Err("`down_after` must be at least `suspect_after`");
+            }
+            (None, Some(down)) if down < settings.suspect_after => {
+                settings.suspect_after = down / 2;
+            }
+            _ => {}
+        }
+        settings.suspect_after = self.suspect_after.unwrap_or(settings.suspect_after);
+        settings.down_after = self.down_after.unwrap_or(settings.down_after);
+        Ok(())
+    }
+
     /// Checks the settings and opens the data directory.
     async fn prepare(&mut self, cluster_id: &str) -> Result<Disk, JoinError> {
+        self.combine().map_err(|reason| JoinError::Setting {
+            reason: reason.to_owned(),
+        })?;
         let settings = &mut self.settings;
         let limit = limits::NODE_METADATA_BYTES;
         if settings
@@ -169,11 +198,11 @@ impl ClusterBuilder {
     pub(crate) async fn start_alone(mut self, system: &ActorSystem) -> Result<Cluster, JoinError> {
         if self.settings.discovery.is_some() {
             self.invalid = Some("`discovery` requires `listen`".to_owned());
-        }
-        if self.settings.expected_size.is_some_and(|size| size > 1) {
-            tracing::warn!(
-                "`expected_size` or AKT_EXPECTED_SIZE is ignored; set AKT_LISTEN to join a cluster"
-            );
+        } else if !self.seeds.is_empty() {
+            self.invalid = Some("`seeds` requires `listen`".to_owned());
+        } else if self.settings.expected_size.is_some_and(|size| size > 1) {
+            let reason = "`expected_size` or AKT_EXPECTED_SIZE requires `listen` or AKT_LISTEN";
+            self.invalid = Some(reason.to_owned());
         }
         let disk = self.prepare(system.name()).await?;
         let cluster = Cluster::alone(system, disk, self.lease, self.settings.metadata);
@@ -191,30 +220,30 @@ impl ClusterBuilder {
 
     /// Sets the interval between gossip rounds. Defaults to 200 ms.
     ///
-    /// The minimum is 10 ms. Use the same value on all nodes.
+    /// It must be at least 10 ms. Use the same value on all nodes.
     pub fn gossip_interval(mut self, interval: Duration) -> Self {
-        self.settings.gossip_interval = interval.max(SHORTEST_INTERVAL);
+        self.settings.gossip_interval = interval;
         self
     }
 
     /// Sets how long a member can go without a heartbeat before it is suspected. Defaults to 3
-    /// seconds.
+    /// seconds, or to half of a [`down_after`](Self::down_after) that is shorter than that.
     ///
     /// A member with a history of slow heartbeats gets up to twice as long.
     pub fn suspect_after(mut self, silence: Duration) -> Self {
-        self.settings.suspect_after = silence;
+        self.suspect_after = Some(silence);
         self
     }
 
     /// Sets how long a member can go without a heartbeat before it is marked down. Defaults to 6
-    /// seconds.
+    /// seconds, or to a longer `suspect_after`.
     ///
-    /// The value is at least [`suspect_after`](Self::suspect_after). Any extra time that a slow
+    /// It must be at least [`suspect_after`](Self::suspect_after). Any extra time that a slow
     /// member gets before it is suspected is added here too.
     ///
     /// A killed process can be [marked down sooner](Self::fast_crash_detection).
     pub fn down_after(mut self, silence: Duration) -> Self {
-        self.settings.down_after = silence;
+        self.down_after = Some(silence);
         self
     }
 

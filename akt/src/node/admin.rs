@@ -2,7 +2,7 @@
 
 use crate::admin::{Admin, AdminBuilder, AdminError};
 use crate::node::error::{NodeError, invalid};
-use crate::node::settings::{ADMIN_VARIABLES, var, warn_ignored};
+use crate::node::settings::{ADMIN_VARIABLES, refuse_if_set, var};
 use crate::node::{Node, NodeBuilder};
 use crate::system::ActorSystem;
 
@@ -38,10 +38,7 @@ pub(super) async fn start(
     let mut builder = match (builder, listen.as_deref()) {
         (None, None) => {
             if reads_env {
-                warn_ignored(
-                    ADMIN_VARIABLES,
-                    "set AKT_ADMIN_LISTEN to start the admin server",
-                );
+                refuse_if_set(ADMIN_VARIABLES, "requires `admin` or AKT_ADMIN_LISTEN")?;
             }
             return Ok(None);
         }

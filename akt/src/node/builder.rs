@@ -10,19 +10,24 @@ use crate::cluster::{Cluster, ClusterBuilder, JoinError};
 use crate::dispatch::task;
 use crate::grain::{Grain, GrainKind, GrainSpec, Grains, GrainsBuilder};
 use crate::node::Node;
-use crate::node::environment::{NETWORK_VARIABLES, warn_about_mistakes};
+use crate::node::environment::{self, NETWORK_VARIABLES};
 use crate::node::error::{NodeError, invalid};
-use crate::node::settings::{ADMIN_VARIABLES, Address, Settings, warn_ignored};
+use crate::node::settings::{ADMIN_VARIABLES, Address, Settings, refuse_if_set};
+#[cfg(feature = "persistence")]
+use crate::projection::{Added, Definition};
 use crate::remote::{
     ActorKind, Identity, Remote, RemoteBuilder, RemoteError, Spawnable, Transport,
 };
 use crate::system::{ActorSystem, ActorSystemBuilder};
 
+const NEEDS_LISTEN: &str = "requires `listen` or AKT_LISTEN";
+
 type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 
 /// Configures and starts a [`Node`].
 ///
-/// Environment variables override the settings made in code:
+/// Environment variables override the settings made in code. The start fails if an `AKT_*` variable is
+/// unknown, empty or quoted, or if this node cannot obey it.
 ///
 /// | Variable | Setting |
 /// |---|---|
@@ -61,7 +66,7 @@ pub struct NodeBuilder {
     #[cfg(feature = "datacenter")]
     pub(super) datacenter: Option<crate::datacenter::DatacenterConfig>,
     #[cfg(feature = "persistence")]
-    pub(super) projections: Vec<crate::projection::Definition>,
+    pub(super) projections: Vec<Definition>,
     #[cfg(any(feature = "crdt", feature = "pubsub"))]
     pub(super) replication: super::replication::Services,
     pub(super) reads_env: bool,
@@ -141,8 +146,10 @@ impl NodeBuilder {
         self
     }
 
-    /// Sets the store of durable grains, by URL or value. Overridden by `AKT_STORE`, if the store
-    /// [allows it](crate::persistence::Store::allows_env_override).
+    /// Sets the store of durable grains, by URL or value.
+    ///
+    /// `AKT_STORE` overrides the URL of a file or a server. Beside a store in memory, or one that the
+    /// program has opened, that variable fails the start, so that a test never writes to production.
     ///
     /// The default is the SQLite file `akt-data/<name>.db`, which only the nodes of one host can share.
     #[cfg(feature = "persistence")]
@@ -284,17 +291,18 @@ impl NodeBuilder {
     }
 
     fn with_env(mut self) -> Result<Self, NodeError> {
-        // First, because a warning may explain the error that follows.
-        warn_about_mistakes();
+        // First, because a misspelled variable may be the cause of any other error.
+        environment::check()?;
         self.settings = self.settings.with_env()?;
         if self.settings.listen.is_none() {
-            warn_ignored(NETWORK_VARIABLES, "set AKT_LISTEN to join a cluster");
+            refuse_if_set(NETWORK_VARIABLES, NEEDS_LISTEN)?;
         }
         if cfg!(not(feature = "admin")) {
-            warn_ignored(ADMIN_VARIABLES, "build with akt's feature `admin`");
+            refuse_if_set(ADMIN_VARIABLES, "requires akt's feature `admin`")?;
         }
-        #[cfg(not(feature = "persistence"))]
-        warn_ignored(&["AKT_STORE"], "build with akt's feature `persistence`");
+        if cfg!(not(feature = "persistence")) {
+            refuse_if_set(&["AKT_STORE"], "requires akt's feature `persistence`")?;
+        }
         #[cfg(feature = "persistence")]
         {
             self = self.with_store_env()?;
@@ -330,6 +338,8 @@ impl NodeBuilder {
             let system = self.system.start()?;
             let mut guard = ShutdownOnDrop(Some(&system));
             let services = Box::pin(async {
+                #[cfg(feature = "persistence")]
+                crate::persistence::StoreSource::check_override(&system)?;
                 #[cfg(feature = "metrics")]
                 self.telemetry.start(&system).await?;
                 #[cfg(feature = "admin")]
@@ -343,12 +353,15 @@ impl NodeBuilder {
                 }
                 let kinds = self.kinds.into_iter();
                 let grains = kinds.fold(Grains::builder(&cluster), |grains, add| add(grains));
+                // First, because the check of the grains records this release as started.
+                #[cfg(feature = "persistence")]
+                Definition::check_all(&self.projections, &system).await?;
                 #[cfg(feature = "persistence")]
                 grains.check_store().await?;
                 // Before any grain can write, so that retention keeps its events.
                 #[cfg(feature = "persistence")]
                 let projections =
-                    crate::projection::Definition::register_all(self.projections, &cluster).await?;
+                    Definition::register_all(self.projections, &cluster, Added::AtStart).await?;
                 #[cfg(any(feature = "crdt", feature = "pubsub"))]
                 let grains = self.replication.start_before(grains, &cluster).await?;
                 #[cfg(not(any(feature = "crdt", feature = "pubsub")))]
@@ -392,7 +405,8 @@ async fn join(
     cluster = configure_cluster(cluster, settings);
     let Some(listen) = &settings.listen else {
         return match settings.seeds.first().or(settings.advertise.as_ref()) {
-            Some(address) => Err(invalid(address.setting, "requires `listen` or AKT_LISTEN")),
+            Some(address) => Err(invalid(address.setting, NEEDS_LISTEN)),
+            None if remote.has_address() => Err(invalid("remote", NEEDS_LISTEN)),
             None => Ok(cluster.start_alone(system).await?),
         };
     };

@@ -1,13 +1,13 @@
-//! Warnings about `AKT_*` variables that are misspelled, empty, quoted or without effect.
+//! Refuses `AKT_*` variables that are unknown, empty or quoted.
 //!
-//! They never quote a value, which may be secret.
+//! The errors never quote a value, which may be secret.
 
-use std::collections::BTreeMap;
 use std::env;
 
 use strsim::levenshtein;
 
-use crate::node::settings::ADMIN_VARIABLES;
+use crate::node::error::NodeError;
+use crate::node::settings::{ADMIN_VARIABLES, SHARED_ADMIN_VARIABLES};
 
 const GENERAL_VARIABLES: &[&str] = &[
     "AKT_LISTEN",
@@ -40,60 +40,113 @@ pub(super) const NETWORK_VARIABLES: &[&str] = &[
     "AKT_GOSSIP_INTERVAL",
 ];
 
-/// The variables of the `akt` command, the macros and `SchemaLock`.
+/// The variables of the `akt` command, the macros, `SchemaLock`, the test kit, and akt's own tests
+/// and scripts.
 const TOOL_VARIABLES: &[&str] = &[
     "AKT_ADMIN_URL",
+    "AKT_ALL_ORDERS",
+    "AKT_CLUSTER_SOAK_SECONDS",
     "AKT_DATA_TOKEN",
     "AKT_DATA_TOKEN_FILE",
     "AKT_DUMP",
+    "AKT_FIRST_SEED",
+    "AKT_IDLE_SECONDS",
+    "AKT_IMAGE_BUILDER",
     "AKT_LOCK",
+    "AKT_LOG",
+    "AKT_MUTANT",
+    "AKT_NODES",
+    "AKT_POOLED",
+    "AKT_RUNS",
+    "AKT_SCREENSHOTS",
+    "AKT_SHRINK",
+    "AKT_SITE_URL",
+    "AKT_SOURCE_URL",
+    "AKT_TRANSFERS",
 ];
 
-/// The greatest edit distance that counts as a typo.
+/// Families of [`TOOL_VARIABLES`].
+const TOOL_PREFIXES: &[&str] = &["AKT_GOLDEN", "AKT_SHUTTLE_", "AKT_SOAK_", "AKT_TEST"];
+
+/// The greatest edit distance at which an error suggests a name.
 const TYPO_EDITS: usize = 2;
 
-/// Values by name.
-type Variables = BTreeMap<String, String>;
-
-pub(super) fn warn_about_mistakes() {
-    let variables = env::vars_os().filter_map(|(name, value)| {
-        let name = name.into_string().ok()?;
-        let is_ours = name.trim().to_ascii_uppercase().starts_with("AKT_");
-        is_ours.then(|| (name, value.to_string_lossy().into_owned()))
-    });
-    for mistake in mistakes(&variables.collect()) {
-        tracing::warn!("{mistake}");
+/// Fails if a variable of the process looks like a setting, but cannot be obeyed.
+pub(super) fn check() -> Result<(), NodeError> {
+    let mut mistakes: Vec<_> = env::vars_os()
+        .filter_map(|(name, value)| {
+            let mut name = name.to_string_lossy().into_owned();
+            // Windows finds a variable in any case.
+            if cfg!(windows) {
+                name.make_ascii_uppercase();
+            }
+            mistake(&name, value.to_string_lossy().trim())
+        })
+        .collect();
+    if mistakes.is_empty() {
+        return Ok(());
     }
-}
-
-fn mistakes(variables: &Variables) -> Vec<String> {
-    variables
-        .iter()
-        .filter(|(name, _)| !is_service_variable(name, variables))
-        .filter_map(|(name, value)| mistake(name, value.trim()))
-        .collect()
+    mistakes.sort_unstable();
+    Err(NodeError::Setting {
+        name: "in the environment",
+        reason: mistakes.join(". "),
+    })
 }
 
 fn mistake(name: &str, value: &str) -> Option<String> {
-    const QUOTES: [char; 2] = ['"', '\''];
     if known_names().any(|known| known == name) {
-        if value.is_empty() {
-            return Some(format!("{name} is empty and is ignored; set or remove it"));
-        }
-        let is_quoted = value.starts_with(QUOTES) && value.ends_with(QUOTES);
-        return is_quoted
-            .then(|| format!("{name} has quotes that are part of its value; remove them"));
+        return mistake_in_value(name, value);
     }
-    // The test kit's seed is a number, unlike the address of a seed node.
-    let is_for_tests =
-        name.starts_with("AKT_TEST") || (name == "AKT_SEED" && value.parse::<u64>().is_ok());
-    if is_for_tests || TOOL_VARIABLES.contains(&name) {
+
+    let normalized = name.trim().to_ascii_uppercase();
+    let is_ours = name.starts_with("AKT_") || known_names().any(|known| known == normalized);
+    if !is_ours || is_for_tools(name, value) || is_service_link(name, value) {
         return None;
     }
-    Some(match likely_name(&name.to_ascii_uppercase()) {
-        Some(likely) => format!("{name} is unknown and is ignored; did you mean {likely}?"),
-        None => format!("{name} is unknown and is ignored"),
+    Some(match likely_name(&normalized) {
+        Some(likely) => format!("{name} is unknown; did you mean {likely}?"),
+        None => format!("{name} is unknown; remove it, or name it without the prefix `AKT_`"),
     })
+}
+
+fn mistake_in_value(name: &str, value: &str) -> Option<String> {
+    // This list only adds to what the program accepts, so an empty one has just one meaning.
+    if value.is_empty() && name != "AKT_ACCEPT_SCHEMA" {
+        return Some(format!("{name} is empty; set or remove it"));
+    }
+    let is_quoted = ['"', '\'']
+        .into_iter()
+        .any(|quote| value.starts_with(quote) && value.ends_with(quote));
+    is_quoted.then(|| format!("{name} has quotes that are part of its value; remove them"))
+}
+
+fn is_for_tools(name: &str, value: &str) -> bool {
+    // The test kit's seed is a number, unlike the address of a seed node.
+    let is_seed = name == "AKT_SEED" && !value.contains([':', '.', ',']);
+    is_seed
+        || TOOL_VARIABLES.contains(&name)
+        || TOOL_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+}
+
+/// Returns `true` for what Kubernetes sets for a Service, and Docker for a linked container, whose
+/// name is `akt` or starts with `akt-`.
+fn is_service_link(name: &str, value: &str) -> bool {
+    let words: Vec<_> = name.split('_').collect();
+    let has_link_words = words.iter().enumerate().any(|(index, _)| {
+        matches!(
+            words.get(index..),
+            Some(
+                ["SERVICE", "HOST"]
+                    | ["SERVICE", "PORT", ..]
+                    | ["PORT", _, "TCP" | "UDP" | "SCTP", ..]
+                    | ["ENV", _, ..]
+            )
+        )
+    });
+    let is_port = name.ends_with("_PORT")
+        && matches!(value.split_once("://"), Some(("tcp" | "udp" | "sctp", _)));
+    let is_container = name.ends_with("_NAME") && value.starts_with('/');
+    has_link_words || is_port || is_container
 }
 
 fn known_names() -> impl Iterator<Item = &'static str> {
@@ -101,15 +154,8 @@ fn known_names() -> impl Iterator<Item = &'static str> {
         .iter()
         .chain(NETWORK_VARIABLES)
         .chain(ADMIN_VARIABLES)
+        .chain(SHARED_ADMIN_VARIABLES)
         .copied()
-}
-
-/// Returns `true` if Kubernetes has set the variable, for a Service such as `akt` or `akt-store`.
-fn is_service_variable(name: &str, variables: &Variables) -> bool {
-    variables
-        .keys()
-        .filter_map(|other| name.strip_prefix(other.strip_suffix("SERVICE_HOST")?))
-        .any(|rest| rest.starts_with("SERVICE_") || rest.starts_with("PORT"))
 }
 
 fn likely_name(name: &str) -> Option<&'static str> {
@@ -125,41 +171,6 @@ fn likely_name(name: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn warnings(assignments: &str) -> String {
-        let variables = assignments.split_whitespace().map(|assignment| {
-            let (name, value) = assignment.split_once('=').unwrap();
-            (name.to_owned(), value.to_owned())
-        });
-        mistakes(&variables.collect()).concat()
-    }
-
-    #[test]
-    fn mistakes_are_named_without_their_values() {
-        for (assignment, expected) in [
-            ("AKT_STORE=", "AKT_STORE is empty"),
-            ("AKT_STORE=\"secret\"", "AKT_STORE has quotes"),
-            ("AKT_ROLES='secret'", "AKT_ROLES has quotes"),
-            ("AKT_STORE_URL=secret", "mean AKT_STORE?"),
-            ("akt_store=secret", "mean AKT_STORE?"),
-            ("AKT_SEED=secret:7000", "mean AKT_SEEDS?"),
-            ("AKT_LISTNE=secret", "mean AKT_LISTEN?"),
-            ("AKT_PORT=secret", "AKT_PORT is unknown"),
-        ] {
-            let text = warnings(assignment);
-            assert!(
-                text.contains(expected) && !text.contains("secret"),
-                "{assignment}: {text}"
-            );
-        }
-    }
-
-    #[test]
-    fn variables_of_kubernetes_and_tools_are_accepted() {
-        let assignments = "AKT_SERVICE_HOST=x AKT_SERVICE_PORT_ADMIN=x AKT_PORT=x AKT_PORT_7100_UDP_ADDR=x \
-            AKT_STORE_SERVICE_HOST=x AKT_STORE_PORT=x AKT_SEED=7 AKT_ADMIN_URL=x";
-        assert_eq!(warnings(assignments), "");
-    }
 
     #[test]
     fn every_variable_that_a_node_reads_is_known() {

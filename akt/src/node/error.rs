@@ -20,7 +20,7 @@ pub enum NodeError {
         /// What is wrong with it.
         reason: String,
     },
-    /// The certificate or key that an `OTEL_*` variable names cannot be loaded.
+    /// An `OTEL_*` variable cannot be obeyed.
     #[cfg(feature = "opentelemetry")]
     #[error(transparent)]
     Otlp(#[from] crate::integration::otlp::OtlpError),

@@ -6,12 +6,13 @@ use super::settings::var;
 use super::{NodeBuilder, NodeError};
 use crate::persistence::StoreSource;
 use crate::persistence::data::UnregisteredKind;
+use crate::projection::Definition;
 
 impl NodeBuilder {
-    /// Starts even if the durable kind with this name does not match its stored data. See
+    /// Starts even if the kind, saga, durable actor or projection with this name does not match the stored data. See
     /// [`GrainsBuilder::accept_schema`](crate::grain::GrainsBuilder::accept_schema).
     ///
-    /// `AKT_ACCEPT_SCHEMA` adds further kinds, separated by commas.
+    /// `AKT_ACCEPT_SCHEMA` adds further names, separated by commas.
     pub fn accept_schema(self, kind: impl Into<String>) -> Self {
         let kind: String = kind.into();
         self.grains(move |grains| grains.accept_schema(kind))
@@ -70,7 +71,8 @@ impl NodeBuilder {
     ///
     /// # Errors
     /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails. It also fails if
-    /// the types drop a field that the release which started last still needs. A starting node only warns of that.
+    /// a kind or a projection seems to be renamed, or if the types drop a field that was not migrated. Unlike a start,
+    /// it also fails if they drop a field for which the release that started last has no default.
     pub async fn check_schema(self) -> Result<Vec<UnregisteredKind>, NodeError> {
         self.check_schema_boxed().await
     }
@@ -82,10 +84,16 @@ impl NodeBuilder {
     ) -> BoxFuture<'static, Result<Vec<UnregisteredKind>, NodeError>> {
         Box::pin(async move {
             if self.reads_env {
+                super::environment::check()?;
                 self = self.with_store_env()?;
             }
-            self.inspect_registrations(|grains| {
-                Box::pin(async move { Ok(grains.check_all_schemas().await?) })
+            let projections = std::mem::take(&mut self.projections);
+            self.inspect_registrations(move |grains| {
+                Box::pin(async move {
+                    let unregistered = grains.check_all_schemas().await?;
+                    Definition::check_all(&projections, grains.system()).await?;
+                    Ok(unregistered)
+                })
             })
             .await
         })

@@ -68,6 +68,9 @@ impl Settings {
                 .filter(|seed| !seed.is_empty());
             seeds.map(|seed| Address::new("AKT_SEEDS", seed)).collect()
         });
+        if seeds.as_ref().is_some_and(Vec::is_empty) {
+            return Err(invalid("AKT_SEEDS", "names no seed; set or remove it"));
+        }
         let node_name = var("AKT_NODE_NAME")?;
         let limit = limits::NODE_NAME_BYTES_MAX;
         if node_name.as_ref().is_some_and(|name| name.len() > limit) {
@@ -85,6 +88,12 @@ impl Settings {
             LeaseLength::new(length).map_err(|reason| invalid("AKT_LEASE", reason))?;
         }
         let mut identity = identity()?.or(self.identity);
+        if identity.is_none() {
+            refuse_if_set(
+                &["AKT_TLS_CRL", "AKT_TLS_SERVER_NAME"],
+                "requires the AKT_TLS_* files or `NodeBuilder::identity`",
+            )?;
+        }
         if let Some(path) = var("AKT_TLS_CRL")? {
             let checking = identity
                 .map(|identity| identity.with_crl_file(path))
@@ -122,24 +131,24 @@ impl Settings {
 /// The variables that only the admin server reads.
 pub(super) const ADMIN_VARIABLES: &[&str] = &[
     "AKT_ADMIN_LISTEN",
-    "AKT_ADMIN_TOKEN",
-    "AKT_ADMIN_TOKEN_FILE",
     "AKT_DATA_READ_TOKEN",
     "AKT_DATA_READ_TOKEN_FILE",
     "AKT_DATA_WRITE_TOKEN",
     "AKT_DATA_WRITE_TOKEN_FILE",
 ];
 
-/// Logs the names of those variables that are set. Their values may be secret.
-pub(super) fn warn_ignored(variables: &[&'static str], fix: &str) {
-    for name in variables {
-        if !matches!(var(name), Ok(None)) {
-            tracing::warn!("{name} is ignored; {fix}");
-        }
+/// The variables that the `akt` command reads too, so that a node without an admin server may see them.
+pub(super) const SHARED_ADMIN_VARIABLES: &[&str] = &["AKT_ADMIN_TOKEN", "AKT_ADMIN_TOKEN_FILE"];
+
+/// Fails if one of `variables` is set, because this node cannot obey it.
+pub(super) fn refuse_if_set(variables: &[&'static str], reason: &str) -> Result<(), NodeError> {
+    match variables.iter().find(|name| env::var_os(name).is_some()) {
+        Some(name) => Err(invalid(name, reason)),
+        None => Ok(()),
     }
 }
 
-/// An empty variable counts as unset.
+/// Returns the trimmed value. The variables that must not be empty have been [checked](super::environment::check).
 pub(super) fn var(name: &'static str) -> Result<Option<String>, NodeError> {
     match env::var(name) {
         Ok(value) => Ok(Some(value.trim().to_owned()).filter(|value| !value.is_empty())),

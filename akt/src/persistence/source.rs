@@ -18,7 +18,7 @@ use crate::system::{ActorSystem, ActorSystemBuilder};
 /// | `memory:` | a new [`MemoryStore`] | |
 ///
 /// SQLite URLs have the forms that sqlx accepts, with a percent-decoded path. `mode=rw` requires an existing file.
-/// `mode=ro` and `immutable=true` are errors, and `cache` and unknown parameters are ignored. The stores of a
+/// `mode=ro`, `immutable=true` and any parameter but these and `cache` are errors. The stores of a
 /// process share `sqlite:NAME?mode=memory`. A database in memory holds up to 1 GiB, and its queries delay writes.
 #[derive(Clone)]
 pub struct StoreSource(Source);
@@ -35,6 +35,23 @@ enum Source {
     RefusedOverride,
 }
 
+fn refused_override() -> StoreError {
+    StoreError::new(
+        StoreErrorKind::Config,
+        "AKT_STORE cannot replace a store that is in memory or that the program has opened; \
+         unset it, remove `.store(..)`, or call `.read_env(false)` in a test",
+    )
+}
+
+fn is_in_memory(url: &str) -> bool {
+    match url.trim().split_once(':') {
+        Some(("memory", _)) => true,
+        #[cfg(feature = "sqlite")]
+        Some(("sqlite", location)) => super::SqliteStore::is_in_memory(location),
+        _ => false,
+    }
+}
+
 impl StoreSource {
     /// Returns the store of a system that configures none.
     pub(super) fn default_for(system: &str) -> Self {
@@ -49,13 +66,26 @@ impl StoreSource {
     /// Returns the store of `system` if `AKT_STORE` is `url`.
     pub(crate) fn overridden(system: &ActorSystem, url: &str) -> Self {
         let configured = system.extension::<Self>();
-        if let Some(Self(Source::Open(store))) = configured.as_deref() {
-            if !store.allows_env_override() {
-                return Self(Source::RefusedOverride);
-            }
-            tracing::warn!("AKT_STORE replaces the store that the program has opened");
+        // If the variable won, a test would write to production, and an opened store would lose its
+        // wrappers. If the program won, production would keep its data in memory.
+        let is_in_conflict = match configured.as_deref() {
+            Some(Self(Source::Open(_))) => true,
+            Some(Self(Source::Url(own))) => is_in_memory(own) && !is_in_memory(url),
+            _ => false,
+        };
+        if is_in_conflict {
+            Self(Source::RefusedOverride)
+        } else {
+            url.into()
         }
-        url.into()
+    }
+
+    /// Fails if `AKT_STORE` conflicts with the program's store, which may be opened only much later.
+    pub(crate) fn check_override(system: &ActorSystem) -> Result<(), StoreError> {
+        match system.extension::<Self>().as_deref() {
+            Some(Self(Source::RefusedOverride)) => Err(refused_override()),
+            _ => Ok(()),
+        }
     }
 
     /// Describes the store of `system` for a log, without credentials.
@@ -96,11 +126,7 @@ impl StoreSource {
         Box::pin(async move {
             let url = match &self.0 {
                 Source::Open(store) => return Ok(Arc::clone(store)),
-                Source::RefusedOverride => {
-                    let detail =
-                        "AKT_STORE cannot replace the store that the program has opened; unset it";
-                    return Err(StoreError::new(StoreErrorKind::Config, detail));
-                }
+                Source::RefusedOverride => return Err(refused_override()),
                 Source::Url(url) => url.trim(),
                 #[cfg(feature = "sqlite")]
                 Source::File(path) => return Ok(Arc::new(super::SqliteStore::open(path).await?)),

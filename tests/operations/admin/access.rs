@@ -1,10 +1,7 @@
 //! Tokens, cross-site requests, invalid input, and mounting in another router.
 
-use std::env;
-
 use akt::admin::{Admin, AdminError};
 use akt_tests::nodes::Node;
-use akt_tests::support::Warnings;
 use serde_json::json;
 
 use crate::admin::fixtures::{BEARER, JSON, TOKEN, carts, enable, serve};
@@ -164,28 +161,4 @@ fn the_routes_can_be_nested_in_another_router() {
         get("/ops/api/v1/tables/grains", &[BEARER]).json()["rows"][0]["node"],
         "one"
     );
-}
-
-/// Runs again in a child process, which has the variable.
-#[tokio::test]
-async fn token_without_a_server_causes_a_warning() {
-    if !env::var("AKT_ADMIN_TOKEN").is_ok_and(|token| token == TOKEN) {
-        let child = akt_tests::support::rerun_test()
-            .env("AKT_ADMIN_TOKEN", TOKEN)
-            .env_remove("AKT_ADMIN_LISTEN")
-            .output();
-        let printed = String::from_utf8(child.unwrap().stdout).unwrap();
-        assert!(printed.contains("ok. 1 passed"), "{printed}");
-        return;
-    }
-    let warnings = Warnings::capture();
-    for reads_env in [false, true] {
-        let node = akt::Node::builder("test").handle_signals(false);
-        let node = node.read_env(reads_env).start().await.unwrap();
-        let logged = warnings.take();
-        let has_warned = logged.contains("AKT_ADMIN_TOKEN is ignored; set AKT_ADMIN_LISTEN");
-        assert_eq!(has_warned, reads_env, "{logged}");
-        assert!(!logged.contains(TOKEN), "{logged}");
-        node.shutdown().await;
-    }
 }

@@ -2,15 +2,12 @@
 
 use std::time::Duration;
 
-use akt::Node;
-use akt::cluster::discovery::Static;
 use akt::integration::consul::Consul;
 use akt::integration::dns::Dns;
 use akt::integration::etcd::{Etcd, EtcdConfig};
 use akt::integration::kubernetes::Kubernetes;
 use akt::integration::nats::{Nats, NatsConfig};
 use akt::integration::{Secret, Tls};
-use akt_tests::support::Warnings;
 
 use crate::discovery::fake_http::serve;
 use crate::discovery::watch::assert_fails;
@@ -88,17 +85,4 @@ async fn invalid_credential_files() {
 fn debug_output_omits_secrets() {
     let text = format!("{:?}", EtcdConfig::new([""; 0]).user("shop", "hidden"));
     assert!(text.contains("shop") && !text.contains("hidden"), "{text}");
-}
-
-#[test]
-fn seeds_beside_a_provider_cause_a_warning() {
-    let warnings = Warnings::capture();
-    let seeds = ["127.0.0.1:7000"];
-    let with_provider = Node::builder("shop").discovery(Static::new(seeds));
-    let with_seeds = Node::builder("shop").cluster(|cluster| cluster.seeds(seeds).seeds(seeds));
-    assert_eq!(warnings.take(), "");
-    drop(with_provider.cluster(|cluster| cluster.seeds(seeds)));
-    assert!(warnings.take().contains("discovery provider is ignored"));
-    drop(with_seeds.discovery(Static::new(seeds)));
-    assert!(warnings.take().contains("`seeds` is ignored"));
 }

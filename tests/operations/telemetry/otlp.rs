@@ -122,10 +122,7 @@ fn check_trace(received: &Received) {
     assert!(commit.end_time_unix_nano <= file.start_time_unix_nano);
     assert_eq!(text(&pay.attributes, "actor.path"), "/grain/Order/7");
     assert!(text(&pay.attributes, "arguments").starts_with("cents: 250, card: …"));
-    assert_eq!(
-        text(&file.attributes, "arguments"),
-        r#"text: "receipt", secret: …"#
-    );
+    assert_eq!(text(&file.attributes, "arguments"), r#"text: "receipt""#);
 }
 
 fn check_metrics(received: &Received) {
@@ -340,46 +337,56 @@ fn settings_ignore_case() {
 }
 
 #[test]
-fn invalid_settings_are_ignored_with_one_warning() {
+fn setting_that_cannot_be_obeyed_fails_the_start() {
     if role().is_some() {
         return run_with_settings();
     }
-    let cases: [(&[&str], bool, bool); 4] = [
-        (
-            &[
-                "SDK_DISABLED=yes",
-                "TRACES_EXPORTER=otlp, console",
-                "METRICS_EXPORTER=unknown",
-                "TRACES_SAMPLER=xray",
-                "EXPORTER_OTLP_PROTOCOL=grpc",
-                "EXPORTER_OTLP_METRICS_TIMEOUT=5s",
-            ],
-            true,
-            true,
-        ),
-        (&["TRACES_EXPORTER=zipkin"], true, false),
-        (
-            &["EXPORTER_OTLP_METRICS_ENDPOINT=user:secret@127.0.0.1:1"],
-            false,
-            true,
-        ),
-        (
-            &["EXPORTER_OTLP_TRACES_ENDPOINT=http://user:secret@not a host"],
-            true,
-            false,
-        ),
+    let cases: [&[&str]; _] = [
+        &["SDK_DISABLED=yes"],
+        &["TRACES_EXPORTER=otlp, console"],
+        &["TRACES_EXPORTER=zipkin"],
+        &["METRICS_EXPORTER=unknown"],
+        &["TRACES_SAMPLER=xray"],
+        &["TRACES_SAMPLER_ARG=10%", "TRACES_SAMPLER=traceidratio"],
+        &["EXPORTER_OTLP_PROTOCOL=grpc"],
+        &["EXPORTER_OTLP_METRICS_TIMEOUT=5s"],
+        &["EXPORTER_OTLP_HEADERS=authorization: secret"],
+        &["EXPORTER_OTLP_METRICS_ENDPOINT=user:secret@127.0.0.1:1"],
+        &["EXPORTER_OTLP_TRACES_ENDPOINT=http://user:secret@not a host"],
+        &["METRIC_EXPORT_INTERVAL=10s"],
+        &["BSP_MAX_QUEUE_SIZE=many"],
+        &["RESOURCE_ATTRIBUTES=production"],
     ];
-    for (settings, has_metrics, has_spans) in cases {
-        let outcome = outcome_of(settings);
-        assert_eq!(outcome.has_metrics, has_metrics, "{outcome:?}");
-        assert_eq!(outcome.has_spans, has_spans, "{outcome:?}");
-        assert!(!outcome.log.contains("secret"), "{outcome:?}");
-        for (name, _) in settings
-            .iter()
-            .filter_map(|setting| setting.split_once('='))
-        {
-            assert_eq!(outcome.log.matches(name).count(), 1, "{name}: {outcome:?}");
-        }
+    for settings in cases {
+        let log = outcome_of(settings).log;
+        let (name, _) = settings[0].split_once('=').unwrap();
+        assert!(
+            log.contains("not started") && log.contains(name),
+            "{name}: {log}"
+        );
+        assert!(!log.contains("secret"), "{log}");
+    }
+}
+
+#[test]
+fn settings_of_a_signal_that_is_off_are_not_checked() {
+    if role().is_some() {
+        return run_with_settings();
+    }
+    for (settings, has_metrics) in [
+        (["SDK_DISABLED=true", "EXPORTER_OTLP_PROTOCOL=grpc"], false),
+        (["TRACES_EXPORTER=none", "TRACES_SAMPLER=xray"], true),
+        (
+            ["TRACES_EXPORTER=none", "EXPORTER_OTLP_LOGS_PROTOCOL=grpc"],
+            true,
+        ),
+    ] {
+        let expected = Outcome {
+            has_metrics,
+            has_spans: false,
+            log: String::new(),
+        };
+        assert_eq!(outcome_of(&settings), expected, "{settings:?}");
     }
 }
 

@@ -101,7 +101,8 @@ impl Harness {
     /// Starts a node without waiting for it.
     pub fn spawn(&mut self, node: usize) {
         let (listen, advertise) = self.addresses(node);
-        let mut child = Command::new(env::current_exe().unwrap())
+        let mut command = Command::new(env::current_exe().unwrap());
+        command
             .args(["--exact", thread::current().name().unwrap(), "--nocapture"])
             .arg("--include-ignored")
             .env(FOLDER, &self.folder)
@@ -109,7 +110,12 @@ impl Harness {
             .env("AKT_ADVERTISE", advertise.to_string())
             .env("AKT_SEEDS", self.addr(0).to_string())
             .env("AKT_DEV_SECRET", "harness")
-            .envs(self.env.iter().copied())
+            .envs(self.env.iter().copied());
+        // An empty value unsets the variable.
+        for (name, _) in self.env.iter().filter(|(_, value)| value.is_empty()) {
+            command.env_remove(name);
+        }
+        let mut child = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()

@@ -143,7 +143,7 @@ impl Store for Throttled {
     }
 }
 
-/// Has a clock of its own, like a database server, and refuses `AKT_STORE`.
+/// Has a clock of its own, like a database server.
 pub struct WithClock {
     pub store: MemoryStore,
     pub clock: Box<dyn Fn() -> u64 + Send + Sync>,
@@ -152,10 +152,6 @@ pub struct WithClock {
 impl Store for WithClock {
     fn id(&self) -> u64 {
         self.store.id()
-    }
-
-    fn allows_env_override(&self) -> bool {
-        false
     }
 
     fn server_time(&self) -> StoreFuture<'_, Option<u64>> {

@@ -1,4 +1,4 @@
-//! URLs, variables and files mean to akt what they mean to `psql`.
+//! URLs, variables and files mean to akt what they mean to `psql`, but none is skipped.
 
 use std::error::Error;
 use std::os::unix::fs::PermissionsExt;
@@ -87,6 +87,9 @@ async fn forms_of_a_connection_string() {
         ("connect_timeout=soon", "connect_timeout"),
         ("hostaddr=a", "IP address"),
         ("sslmode", "no `=`"),
+        ("sslmode=", "`sslmode` is empty"),
+        ("schema=", "`schema` is empty"),
+        ("sslmode=disable&sslrootcert=root.pem", "cannot be combined"),
     ] {
         let error = open_error(&format!("{url}?{parameter}")).await;
         assert_eq!(error.kind(), Config);
@@ -179,56 +182,86 @@ async fn variables_apply_where_the_url_is_silent() {
             "{url} {variables:?}"
         );
     }
-    let unsupported = [("PGREQUIREAUTH", "scram-sha-256")];
-    assert_eq!(connect_with(&url, &unsupported), Ok(expected));
+    for variable in [
+        ("PGREQUIREAUTH", "scram-sha-256"),
+        ("PGREQUIREPEER", "postgres"),
+        ("PGSSLCRL", "revoked.pem"),
+        ("PGSSLCRLDIR", "revoked"),
+    ] {
+        assert_mentions(connect_with(&url, &[variable]).unwrap_err(), variable.0);
+    }
+    let certificate = [("PGSSLCERTMODE", "require")];
+    assert_mentions(connect_with(&url, &certificate).unwrap_err(), "sslcertmode");
     assert!(!psql_connects(&url, &[verify]));
     assert_mentions(connect_with(&url, &[verify]).unwrap_err(), "certificate");
 }
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn missing_tls_files_are_skipped_as_in_psql() {
+async fn unusable_tls_file_is_an_error() {
     let url = database("missing_files").await;
     let expected = id(&url).await;
     let root = env::var("AKT_TEST_POSTGRES_CA").unwrap();
     let folder = tempfile::tempdir().unwrap();
     let missing = format!("{}/missing.pem", folder.path().display());
-    let connects = |url: &str, variables: &[(&str, &str)]| {
-        assert!(psql_connects(url, variables), "{url} {variables:?}");
-        let result = connect_with(url, variables);
-        assert_eq!(result, Ok(expected), "{url} {variables:?}");
-    };
-    let fails = |url: &str, variables: &[(&str, &str)], reason: &str| {
-        assert!(!psql_connects(url, variables), "{url} {variables:?}");
-        assert_mentions(connect_with(url, variables).unwrap_err(), reason);
-    };
-
-    let no_roots = [("PGSSLROOTCERT", &*missing)];
-    for mode in ["disable", "allow", "prefer", "require"] {
-        let url = format!("{url}?sslmode={mode}");
-        connects(&url, &no_roots);
-        connects(&url, &[("PGSSLCERT", &missing)]);
-    }
-    for mode in ["verify-ca", "verify-full"] {
-        let url = format!("{url}?sslmode={mode}");
-        fails(&url, &no_roots, &missing);
-        connects(&url, &[("PGSSLROOTCERT", &root), ("PGSSLCERT", &missing)]);
-    }
-
-    let url = format!("{url}?sslmode=require");
-    connects(&url, &[("PGSSLKEY", &missing), ("PGSSLCRL", &missing)]);
-    connects(&url, &[("PGSSLCERT", &format!("{root}/below-a-file"))]);
-    connects(&format!("{url}&sslcert={missing}&sslkey={missing}"), &[]);
-    let no_key = [("PGSSLCERT", &*root), ("PGSSLKEY", &missing)];
-    fails(&url, &no_key, &missing);
     let empty = private_file(&folder, "empty.pem", "");
-    fails(&url, &[("PGSSLCERT", &empty)], &empty);
-    fails(&url, &[("PGSSLROOTCERT", &empty)], &empty);
 
-    // Unlike psql, akt takes a root file in the URL as a request to check the server.
-    let url = format!("{url}&sslrootcert={missing}");
-    assert!(psql_connects(&url, &[]));
-    assert_mentions(open_error(&url).await, &missing);
+    for mode in ["", "?sslmode=require"] {
+        let url = format!("{url}{mode}");
+        let cases: [(&[(&str, &str)], &str); _] = [
+            (&[("PGSSLROOTCERT", &missing)], &missing),
+            (&[("PGSSLROOTCERT", &empty)], &empty),
+            (&[("PGSSLCERT", &missing)], &missing),
+            (&[("PGSSLCERT", &empty)], &empty),
+            (&[("PGSSLCERT", &root), ("PGSSLKEY", &missing)], &missing),
+            (&[("PGSSLKEY", &missing)], "needs an `sslcert`"),
+        ];
+        for (variables, reason) in cases {
+            assert_mentions(connect_with(&url, variables).unwrap_err(), reason);
+        }
+    }
+
+    // The variables may be meant for another server, and the URL takes precedence.
+    let files = ["PGSSLROOTCERT", "PGSSLCERT", "PGSSLKEY"].map(|name| (name, &*missing));
+    assert_eq!(
+        connect_with(&format!("{url}?sslmode=disable"), &files),
+        Ok(expected)
+    );
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn tls_settings_never_lead_to_plain_text() {
+    let server = Server::start();
+    server.shell(CERTIFICATES);
+    server.shell(
+        "echo ssl=off > data/postgresql.auto.conf; pg_ctl -s -D data -l log -m fast restart",
+    );
+    let url = server.url();
+    let expected = id(&url).await;
+    let folder = server.folder.path().display();
+    let root = format!("{folder}/root.crt");
+
+    for parameters in [
+        format!("sslrootcert={root}"),
+        format!("sslrootcert={root}&sslmode=allow"),
+        format!("sslrootcert={root}&sslmode=prefer"),
+        format!("sslcert={folder}/client.crt&sslkey={folder}/client.key"),
+        "ssl_min_protocol_version=TLSv1.3".to_owned(),
+    ] {
+        assert_mentions(open_error(&format!("{url}?{parameters}")).await, "TLS");
+    }
+    for variable in [("PGSSLROOTCERT", &*root), ("PGREQUIRESSL", "1")] {
+        assert_mentions(connect_with(&url, &[variable]).unwrap_err(), "TLS");
+    }
+
+    for mode in ["disable", "allow", "prefer"] {
+        let url = format!("{url}?sslmode={mode}");
+        assert_eq!(
+            connect_with(&url, &[("PGSSLROOTCERT", &root)]),
+            Ok(expected)
+        );
+    }
 }
 
 /// An earlier release ignores the variables, and may have been using other tables.
@@ -516,9 +549,9 @@ async fn check_root_files_without_verify_modes(server: &Server) {
         "UnknownIssuer",
     );
     // Here psql would try plain text.
-    assert_eq!(
-        connect_with(&url("localhost", ""), &variables),
-        Ok(expected)
+    assert_mentions(
+        connect_with(&url("localhost", ""), &variables).unwrap_err(),
+        "UnknownIssuer",
     );
 }
 

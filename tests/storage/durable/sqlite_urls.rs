@@ -27,7 +27,7 @@ async fn sqlx_forms_name_the_same_file() {
         format!("sqlite://{base}/a b.db"),
         format!("sqlite:{base}/a%20b.db"),
         format!("sqlite:file:{base}/a b.db?cache=shared"),
-        format!("sqlite://{base}/a b.db?mode=rw&immutable=false&unknown=1"),
+        format!("sqlite://{base}/a b.db?mode=rw&immutable=false"),
     ] {
         assert_eq!(id_at(&url).await, id, "{url}");
     }
@@ -46,11 +46,25 @@ async fn other_special_characters_are_part_of_the_name() {
 #[tokio::test]
 async fn unusable_modes_create_nothing() {
     let folder = tempfile::tempdir().unwrap();
-    for query in ["mode=rw", "mode=ro", "mode=x", "immutable=1"] {
+    for query in [
+        "mode=rw",
+        "mode=ro",
+        "mode=x",
+        "immutable=1",
+        "immutable=yes",
+        "cache=x",
+        "mdoe=rw",
+        "key=x",
+        "vfs=unix-none",
+        "mode=rwc&nolock",
+    ] {
         let url = format!("sqlite:{}/a.db?{query}", folder.path().display());
         assert_eq!(open_error(&url).await.kind(), StoreErrorKind::Config);
     }
     assert_eq!(folder.path().read_dir().unwrap().count(), 0);
+    for url in ["sqlite:", "sqlite://", "sqlite:?mode=rwc"] {
+        assert_eq!(open_error(url).await.kind(), StoreErrorKind::Config);
+    }
 }
 
 #[tokio::test]

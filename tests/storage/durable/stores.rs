@@ -8,7 +8,6 @@ use akt::persistence::{StoreError, StoreSource};
 use rusqlite::Connection;
 use tempfile::TempDir;
 
-use crate::durable::fakes::WithClock;
 use crate::durable::fixtures::*;
 
 pub const KEY: &str = "it's \"é\"\0😀; --";
@@ -335,26 +334,4 @@ async fn invalid_urls_are_rejected_without_quoting_passwords() {
             "{url}: {error}"
         );
     }
-}
-
-/// Runs again in a child process, which has the variable.
-#[tokio::test]
-async fn environment_replaces_only_a_store_that_allows_it() {
-    if std::env::var_os("AKT_STORE").is_none() {
-        let mut rerun = akt_tests::support::rerun_test();
-        let child = rerun.env("AKT_STORE", "memory:").output().unwrap();
-        assert!(child.status.success(), "{child:?}");
-        return;
-    }
-    let store = MemoryStore::new();
-    let replaced = builder(store.clone()).read_env(true).grain::<List>();
-    let node = replaced.start().await.unwrap();
-    list(&node, "a").push(1).await.unwrap();
-    node.shutdown().await;
-    assert!(stored(&store, "a").await.is_empty());
-
-    let clock = Box::new(|| 0_u64);
-    let refused = builder(WithClock { store, clock }).read_env(true);
-    let error = refused.grain::<List>().start().await.unwrap_err();
-    assert!(error.to_string().contains("AKT_STORE"), "{error}");
 }

@@ -33,7 +33,6 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) async fn new(signal: Signal) -> Result<Self, OtlpError> {
-        signal.check_protocol();
         let tls = signal.tls()?.load().await.map_err(OtlpError::new)?;
         let mut tcp = HttpConnector::new();
         tcp.enforce_http(false);
@@ -41,7 +40,7 @@ impl Client {
         Ok(Self {
             signal,
             connector: (tcp, tls).into(),
-            timeout: signal.timeout(),
+            timeout: signal.timeout()?,
             is_failing: AtomicBool::new(false),
         })
     }

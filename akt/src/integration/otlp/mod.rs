@@ -37,7 +37,7 @@ use crate::dispatch::task;
 use crate::system::{ActorSystem, Phase};
 use crate::telemetry::{Metrics, TraceLayer};
 
-/// An `OTEL_*` setting that cannot be ignored, such as an unreadable certificate.
+/// An `OTEL_*` setting that cannot be obeyed, such as an unreadable certificate.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("invalid OpenTelemetry setting: {0}")]
 pub struct OtlpError(String);
@@ -58,13 +58,14 @@ static TRACES: OnceCell<SdkTracerProvider> = OnceCell::const_new();
 /// [`TraceLayer`], a warning is logged and only metrics are exported.
 ///
 /// # Errors
-/// Fails if a certificate or key cannot be loaded. Other invalid settings are ignored with a
-/// warning, and an unreachable collector is not an error.
+/// Fails if a variable is invalid or unsupported, or a certificate or key cannot be loaded. It also fails
+/// if `OTEL_TRACES_EXPORTER` asks for traces that the subscriber cannot export. An unreachable collector
+/// is not an error.
 pub async fn export(system: &ActorSystem) -> Result<(), OtlpError> {
-    if Signal::Traces.is_enabled() && trace::tracer().is_none() {
+    if Signal::Traces.is_enabled()? && trace::tracer().is_none() {
         install_subscriber(system.name()).await?;
     }
-    let metrics = if Signal::Metrics.is_enabled() {
+    let metrics = if Signal::Metrics.is_enabled()? {
         Some(meter_provider(system).await?)
     } else {
         None
@@ -86,13 +87,13 @@ pub async fn export(system: &ActorSystem) -> Result<(), OtlpError> {
 /// Spans are flushed when a system that called [`export`] shuts down.
 ///
 /// # Errors
-/// Fails if a certificate or key cannot be loaded.
+/// Fails if a variable is invalid or unsupported, or a certificate or key cannot be loaded.
 pub async fn layer<S>(service: &str) -> Result<Box<dyn Layer<S> + Send + Sync>, OtlpError>
 where
     S: Subscriber + Send + Sync + for<'span> LookupSpan<'span>,
 {
     let filter = Targets::new();
-    if !Signal::Traces.is_enabled() {
+    if !Signal::Traces.is_enabled()? {
         let disabled = tracing_subscriber::layer::Identity::new();
         return Ok(disabled.with_filter(filter).boxed());
     }
@@ -121,10 +122,12 @@ async fn install_subscriber(service: &str) -> Result<(), OtlpError> {
     }
     let has_layer = dispatcher::get_default(|current| current.is::<TraceLayer>());
     if !has_layer {
-        tracing::warn!(
-            "traces are not exported, because a tracing subscriber is already installed; add \
-             `akt::integration::otlp::layer` to it, or set OTEL_TRACES_EXPORTER=none"
-        );
+        const PROBLEM: &str = "traces are not exported, because a tracing subscriber is already \
+            installed; add `akt::integration::otlp::layer` to it, or set OTEL_TRACES_EXPORTER=none";
+        if Signal::Traces.selects_otlp()? == Some(true) {
+            return Err(OtlpError::new(PROBLEM));
+        }
+        tracing::warn!("{PROBLEM}");
     }
     Ok(())
 }
@@ -134,11 +137,11 @@ async fn tracer_provider(service: &str) -> Result<SdkTracerProvider, OtlpError> 
     let exporter = SpanExporter::builder()
         .with_http()
         .with_protocol(Protocol::HttpBinary)
-        .with_timeout(Signal::Traces.timeout())
+        .with_timeout(Signal::Traces.timeout()?)
         .with_http_client(client);
     Ok(SdkTracerProvider::builder()
         .with_resource(resource(service, 0))
-        .with_sampler(settings::sampler())
+        .with_sampler(settings::sampler()?)
         .with_batch_exporter(exporter.build().map_err(OtlpError::new)?)
         .build())
 }
@@ -149,7 +152,7 @@ async fn meter_provider(system: &ActorSystem) -> Result<SdkMeterProvider, OtlpEr
     let exporter = MetricExporter::builder()
         .with_http()
         .with_protocol(Protocol::HttpBinary)
-        .with_timeout(Signal::Metrics.timeout())
+        .with_timeout(Signal::Metrics.timeout()?)
         .with_http_client(client);
     let exporter = exporter.build().map_err(OtlpError::new)?;
     let is_delta = exporter.temporality() == Temporality::Delta;

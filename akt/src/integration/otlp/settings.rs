@@ -1,11 +1,9 @@
 //! The `OTEL_*` variables that the OpenTelemetry crates leave to the application.
 //!
-//! As the specification requires, names of options are case-insensitive, and an invalid value is
-//! ignored with a warning.
+//! As the specification requires, names of options are case-insensitive, and an empty variable counts
+//! as unset. A value that akt cannot obey is an error, unless its signal is turned off.
 
-use std::collections::BTreeSet;
 use std::env;
-use std::io::Write;
 use std::sync::LazyLock;
 use std::time::Duration;
 
@@ -14,16 +12,10 @@ use opentelemetry::{Key, KeyValue};
 use opentelemetry_otlp::OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT;
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::Sampler;
-use parking_lot::Mutex;
-use tracing::dispatcher;
-use tracing::subscriber::NoSubscriber;
 
 use super::OtlpError;
 use crate::base::rng::Rng;
 use crate::integration::Tls;
-
-/// The exporters that the specification defines, and akt lacks.
-const OTHER_EXPORTERS: [&str; 5] = ["console", "logging", "otlp/stdout", "prometheus", "zipkin"];
 
 /// Stands for a timeout of 0, which means no limit.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
@@ -52,33 +44,38 @@ impl Variable {
         self.value.trim().to_ascii_lowercase()
     }
 
-    /// Warns if `parse` does not accept the normalized value.
-    fn parse<T>(self, expected: &str, parse: impl FnOnce(&str) -> Option<T>) -> Option<T> {
+    /// Fails if `parse` does not accept the normalized value, which may be secret and is not quoted.
+    fn parse<T>(
+        self,
+        expected: &str,
+        parse: impl FnOnce(&str) -> Option<T>,
+    ) -> Result<T, OtlpError> {
         let parsed = parse(&self.normalized());
-        if parsed.is_none() {
-            self.warn_ignored(&self.value, expected);
-        }
-        parsed
-    }
-
-    fn warn_ignored(&self, value: &str, expected: &str) {
-        let name = &self.name;
-        warn(format!("ignoring {value:?} in {name}; expected {expected}"));
+        parsed.ok_or_else(|| OtlpError(format!("{} must be {expected}", self.name)))
     }
 }
 
-/// Logs each message once, although both signals and all systems read the same variables.
-fn warn(message: String) {
-    static LOGGED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    if !LOGGED.lock().insert(message.clone()) {
-        return;
-    }
-    // The settings of the tracing layer are read before its subscriber can be installed.
-    if dispatcher::get_default(|current| current.is::<NoSubscriber>()) {
-        drop(writeln!(std::io::stderr(), "WARN akt: {message}"));
-    } else {
-        tracing::warn!("{message}");
-    }
+/// Fails if `variable` is set to a value that is not valid.
+fn require(
+    variable: Option<Variable>,
+    expected: &str,
+    is_valid: impl FnOnce(&str) -> bool,
+) -> Result<(), OtlpError> {
+    variable.map_or(Ok(()), |variable| {
+        variable.parse(expected, |text| is_valid(text).then_some(()))
+    })
+}
+
+/// Checks a list of `name=value` pairs, of which the SDK would skip a malformed one.
+fn require_pairs(variable: Option<Variable>) -> Result<(), OtlpError> {
+    require(
+        variable,
+        "`name=value` pairs, separated by commas",
+        |text| {
+            let mut pairs = text.split(',').filter(|pair| !pair.trim().is_empty());
+            pairs.all(|pair| pair.contains('='))
+        },
+    )
 }
 
 impl Signal {
@@ -89,81 +86,81 @@ impl Signal {
         }
     }
 
-    /// Returns an exporter setting for this signal, and then the one for all signals.
-    fn settings(self, setting: &str) -> impl Iterator<Item = Variable> {
-        let names = [
-            format!("OTEL_EXPORTER_OTLP_{}_{setting}", self.name()),
-            format!("OTEL_EXPORTER_OTLP_{setting}"),
-        ];
-        names.into_iter().filter_map(Variable::get)
-    }
-
+    /// Returns an exporter setting for this signal, or else the one for all signals.
     fn setting(self, setting: &str) -> Option<Variable> {
-        self.settings(setting).next()
+        Variable::get(format!("OTEL_EXPORTER_OTLP_{}_{setting}", self.name()))
+            .or_else(|| Variable::get(format!("OTEL_EXPORTER_OTLP_{setting}")))
     }
 
-    pub(super) fn is_enabled(self) -> bool {
-        let is_sdk_disabled = Variable::get("OTEL_SDK_DISABLED")
-            .and_then(|variable| variable.parse("true or false", |text| text.parse().ok()));
-        is_sdk_disabled != Some(true) && self.selects_otlp() && self.has_valid_endpoint()
-    }
-
-    /// Reads the list of exporters. OTLP is the default if it names no known one.
-    fn selects_otlp(self) -> bool {
-        let Some(exporters) = Variable::get(format!("OTEL_{}_EXPORTER", self.name())) else {
-            return true;
-        };
-        let mut has_otlp = false;
-        let mut has_other = false;
-        for exporter in exporters.normalized().split(',').map(str::trim) {
-            match exporter {
-                "otlp" => has_otlp = true,
-                "none" => has_other = true,
-                "" => {}
-                _ => {
-                    has_other |= OTHER_EXPORTERS.contains(&exporter);
-                    exporters.warn_ignored(exporter, "otlp or none");
-                }
-            }
-        }
-        has_otlp || !has_other
-    }
-
-    /// An invalid endpoint turns the signal off, because the default one may be the wrong recipient.
-    fn has_valid_endpoint(self) -> bool {
-        let Some(Variable { name, value }) = self.setting("ENDPOINT") else {
-            return true;
-        };
-        let is_http = |url: Uri| matches!(url.scheme_str(), Some("http" | "https"));
-        let is_valid = value.parse().is_ok_and(is_http);
-        if !is_valid {
-            // The value is not quoted, because it may contain credentials.
-            let signal = self.name().to_ascii_lowercase();
-            warn(format!(
-                "{signal} are not exported, because {name} is not an http:// or https:// URL"
-            ));
-        }
-        is_valid
-    }
-
-    /// Warns about settings that have no effect.
-    pub(super) fn check_protocol(self) {
-        if let Some(protocol) = self.setting("PROTOCOL")
-            && protocol.normalized() != "http/protobuf"
+    /// Returns `false` if the signal is turned off. Otherwise, this checks its variables.
+    pub(super) fn is_enabled(self) -> Result<bool, OtlpError> {
+        if let Some(variable) = Variable::get("OTEL_SDK_DISABLED")
+            && variable.parse("true or false", |text| text.parse::<bool>().ok())?
         {
-            let expected = "http/protobuf, which collectors usually accept on port 4318";
-            protocol.warn_ignored(&protocol.value, expected);
+            return Ok(false);
         }
+        if self.selects_otlp()? == Some(false) {
+            return Ok(false);
+        }
+        self.check_what_the_sdk_reads()?;
+        Ok(true)
     }
 
-    pub(super) fn timeout(self) -> Duration {
-        let millis =
-            |timeout: Variable| timeout.parse("a number of milliseconds", |text| text.parse().ok());
-        match self.settings("TIMEOUT").find_map(millis) {
-            Some(0) => LONGEST_TIMEOUT,
-            Some(millis) => Duration::from_millis(millis).min(LONGEST_TIMEOUT),
-            None => OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT,
-        }
+    /// Reads the list of exporters, if there is one.
+    pub(super) fn selects_otlp(self) -> Result<Option<bool>, OtlpError> {
+        let parse = |list: &str| {
+            let mut exporters = list.split(',').map(str::trim);
+            let is_supported = exporters
+                .clone()
+                .all(|it| matches!(it, "otlp" | "none" | ""));
+            is_supported.then(|| exporters.any(|it| it == "otlp"))
+        };
+        let exporters = Variable::get(format!("OTEL_{}_EXPORTER", self.name()));
+        exporters
+            .map(|it| it.parse("otlp or none", parse))
+            .transpose()
+    }
+
+    /// The SDK would replace an invalid value with its default, even if it is the endpoint.
+    fn check_what_the_sdk_reads(self) -> Result<(), OtlpError> {
+        let is_http = |url: Uri| matches!(url.scheme_str(), Some("http" | "https"));
+        require(
+            self.setting("ENDPOINT"),
+            "an http:// or https:// URL",
+            |text| text.parse().is_ok_and(is_http),
+        )?;
+        let protocol = "http/protobuf, which collectors usually accept on port 4318";
+        require(self.setting("PROTOCOL"), protocol, |text| {
+            text == "http/protobuf"
+        })?;
+        require_pairs(self.setting("HEADERS"))?;
+        require_pairs(Variable::get("OTEL_RESOURCE_ATTRIBUTES"))?;
+
+        let numbers: &[&str] = match self {
+            Self::Metrics => &["OTEL_METRIC_EXPORT_INTERVAL"],
+            Self::Traces => &[
+                "OTEL_BSP_SCHEDULE_DELAY",
+                "OTEL_BSP_MAX_QUEUE_SIZE",
+                "OTEL_BSP_MAX_EXPORT_BATCH_SIZE",
+            ],
+        };
+        numbers.iter().try_for_each(|&name| {
+            require(Variable::get(name), "a number", |text| {
+                text.parse::<u64>().is_ok()
+            })
+        })
+    }
+
+    pub(super) fn timeout(self) -> Result<Duration, OtlpError> {
+        let Some(timeout) = self.setting("TIMEOUT") else {
+            return Ok(OTEL_EXPORTER_OTLP_TIMEOUT_DEFAULT);
+        };
+        Ok(
+            match timeout.parse("a number of milliseconds", |text| text.parse().ok())? {
+                0 => LONGEST_TIMEOUT,
+                millis => Duration::from_millis(millis).min(LONGEST_TIMEOUT),
+            },
+        )
     }
 
     pub(super) fn tls(self) -> Result<Tls, OtlpError> {
@@ -186,31 +183,37 @@ impl Signal {
 }
 
 /// Returns the sampler. The SDK would read only lower case, and otherwise record every trace.
-pub(super) fn sampler() -> Sampler {
-    let ratio = || {
-        let parse = |text: &str| {
-            text.parse()
-                .ok()
-                .filter(|ratio: &f64| (0.0..=1.0).contains(ratio))
-        };
-        let argument = Variable::get("OTEL_TRACES_SAMPLER_ARG");
-        argument.and_then(|argument| argument.parse("a number from 0 to 1", parse))
-    };
-    let root = |name: &str| match name {
-        "always_on" => Some(Sampler::AlwaysOn),
-        "always_off" => Some(Sampler::AlwaysOff),
-        "traceidratio" => Some(Sampler::TraceIdRatioBased(ratio().unwrap_or(1.0))),
-        _ => None,
-    };
+pub(super) fn sampler() -> Result<Sampler, OtlpError> {
     let parent_based = |root| Sampler::ParentBased(Box::new(root));
-    let parse = |name: &str| match name.strip_prefix("parentbased_") {
-        Some(name) => root(name).map(parent_based),
-        None => root(name),
+    let Some(variable) = Variable::get("OTEL_TRACES_SAMPLER") else {
+        return Ok(parent_based(Sampler::AlwaysOn));
     };
+    let follows_parent = variable.normalized().starts_with("parentbased_");
     let expected = "always_on, always_off or traceidratio, optionally after parentbased_";
-    Variable::get("OTEL_TRACES_SAMPLER")
-        .and_then(|sampler| sampler.parse(expected, parse))
-        .unwrap_or_else(|| parent_based(Sampler::AlwaysOn))
+    let root = variable.parse(expected, |name| {
+        match name.strip_prefix("parentbased_").unwrap_or(name) {
+            "always_on" => Some(Ok(Sampler::AlwaysOn)),
+            "always_off" => Some(Ok(Sampler::AlwaysOff)),
+            "traceidratio" => Some(sampled_ratio().map(Sampler::TraceIdRatioBased)),
+            _ => None,
+        }
+    })??;
+    Ok(if follows_parent {
+        parent_based(root)
+    } else {
+        root
+    })
+}
+
+fn sampled_ratio() -> Result<f64, OtlpError> {
+    let parse = |text: &str| {
+        text.parse()
+            .ok()
+            .filter(|ratio: &f64| (0.0..=1.0).contains(ratio))
+    };
+    Variable::get("OTEL_TRACES_SAMPLER_ARG").map_or(Ok(1.0), |argument| {
+        argument.parse("a number from 0 to 1", parse)
+    })
 }
 
 /// Describes the `number`th system of this process. The variables override the defaults.

@@ -350,10 +350,6 @@ impl Store for Encrypted {
         self.inner.as_postgres()
     }
 
-    fn allows_env_override(&self) -> bool {
-        self.inner.allows_env_override()
-    }
-
     fn concurrent_commits(&self) -> usize {
         self.inner.concurrent_commits()
     }

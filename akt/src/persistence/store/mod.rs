@@ -91,12 +91,6 @@ pub trait Store: Send + Sync + 'static {
         Box::pin(async { Ok(None) })
     }
 
-    /// Returns whether `AKT_STORE` may replace this store, which is the default. If not, a node fails to
-    /// open any store while that variable is set. A store that wraps another should pass this call on.
-    fn allows_env_override(&self) -> bool {
-        true
-    }
-
     /// Returns the PostgreSQL store that runs this store's operations. Not a public API.
     #[cfg(feature = "postgres")]
     #[doc(hidden)]

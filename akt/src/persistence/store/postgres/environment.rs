@@ -7,7 +7,7 @@ use super::error::invalid;
 use super::parameters::Parameters;
 use crate::actor::StoreError;
 
-const VARIABLES: [(&str, &str); 22] = [
+const VARIABLES: [(&str, &str); 23] = [
     ("PGHOST", "host"),
     ("PGHOSTADDR", "hostaddr"),
     ("PGPORT", "port"),
@@ -26,6 +26,7 @@ const VARIABLES: [(&str, &str); 22] = [
     ("PGSSLROOTCERT", "sslrootcert"),
     ("PGSSLCERT", "sslcert"),
     ("PGSSLKEY", "sslkey"),
+    ("PGSSLCERTMODE", "sslcertmode"),
     ("PGSSLSNI", "sslsni"),
     ("PGSSLMINPROTOCOLVERSION", "ssl_min_protocol_version"),
     ("PGSSLMAXPROTOCOLVERSION", "ssl_max_protocol_version"),
@@ -33,12 +34,7 @@ const VARIABLES: [(&str, &str); 22] = [
 ];
 
 /// The variables that ask for a check which akt cannot make.
-const UNSUPPORTED: [(&str, &str); 4] = [
-    ("PGSSLCRL", "sslcrl"),
-    ("PGSSLCRLDIR", "sslcrldir"),
-    ("PGREQUIREAUTH", "require_auth"),
-    ("PGREQUIREPEER", "requirepeer"),
-];
+const UNSUPPORTED: [&str; 4] = ["PGSSLCRL", "PGSSLCRLDIR", "PGREQUIREAUTH", "PGREQUIREPEER"];
 
 /// The parameters of a connection string, and those that the environment adds.
 pub(super) struct Completed {
@@ -59,19 +55,20 @@ pub(super) fn complete(mut given: Parameters) -> Result<Completed, StoreError> {
     for (name, parameter) in VARIABLES {
         parameters.set_default(parameter, variable(name).unwrap_or_default());
     }
+    // libpq still reads this predecessor of `PGSSLMODE`.
+    if variable("PGREQUIRESSL").is_some_and(|value| value.starts_with('1')) {
+        parameters.set_default("sslmode", "require");
+    }
     // Released versions ignore the environment, and accept any string that names a host. It must
     // not lead them to other data after an upgrade.
     let has_host = given.get("host").or(given.get("hostaddr")).is_some();
     if has_host {
         check_same_database(&given, &parameters)?;
     }
-    for (name, parameter) in UNSUPPORTED {
-        match variable(name) {
-            // Released versions start with it, so it must not stop a node after an upgrade.
-            Some(_) if has_host => tracing::warn!("ignoring {name}, which akt does not support"),
-            Some(value) => parameters.set_default(parameter, value),
-            None => {}
-        }
+    if let Some(name) = UNSUPPORTED.iter().find(|name| variable(name).is_some()) {
+        return Err(invalid(format!(
+            "{name} asks for a check that akt cannot make; unset it for this program"
+        )));
     }
     let is_added = |name| given.get(name) != parameters.get(name);
     Ok(Completed {

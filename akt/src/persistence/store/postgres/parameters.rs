@@ -60,7 +60,7 @@ impl Parameters {
                 }
                 "hostaddr" => parameters.append("hostaddr", &value),
                 "ssl" if value == b"true" => parameters.set("sslmode", "require"),
-                name => parameters.set(name, value),
+                name => parameters.set_given(name, value)?,
             }
         }
         hosts.retain(|host| !host.is_empty());
@@ -99,10 +99,20 @@ impl Parameters {
                     (Some(c), _) => value.push(c),
                 }
             }
-            parameters.set(name, value);
+            parameters.set_given(name, value.into())?;
             rest = chars.as_str().trim_start();
         }
         Ok(parameters)
+    }
+
+    /// Sets a parameter of the connection string, where an unset shell variable leaves an empty value.
+    fn set_given(&mut self, name: &str, value: Vec<u8>) -> Result<(), StoreError> {
+        // The defaults of these would select other data or weaker checks.
+        if value.is_empty() && matches!(name, "schema" | "sslmode" | "sslrootcert") {
+            return Err(invalid(format!("`{name}` is empty; set or remove it")));
+        }
+        self.set(name, value);
+        Ok(())
     }
 
     pub(super) fn set(&mut self, name: &str, value: impl Into<Vec<u8>>) {

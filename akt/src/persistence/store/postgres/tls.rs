@@ -3,10 +3,8 @@
 //! The files are read for each connection, so that they can be renewed while a node runs.
 
 use std::fmt::Display;
-use std::io::ErrorKind::{NotADirectory, NotFound};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use rustls::crypto::{self, CryptoProvider};
 use rustls::pki_types::pem::PemObject;
@@ -49,22 +47,29 @@ enum Trust {
     Anything,
     System(Arc<Roots>),
     File(PathBuf),
-    /// A file that was missing at the start. Any certificate is accepted until it appears.
-    OptionalFile(OptionalFile),
 }
 
-struct OptionalFile {
-    path: PathBuf,
-    was_found: AtomicBool,
-}
+/// The parameters that have no effect in plain text.
+const TLS_PARAMETERS: [&str; 4] = [
+    "sslrootcert",
+    "sslcert",
+    "sslkey",
+    "ssl_min_protocol_version",
+];
 
-impl OptionalFile {
-    /// Once the file has been there, its removal must not turn verification off again.
-    fn is_required(&self) -> bool {
-        if !is_missing(&self.path) {
-            self.was_found.store(true, Ordering::Relaxed);
-        }
-        self.was_found.load(Ordering::Relaxed)
+/// Takes `sslmode`, and strengthens it where plain text would bypass another parameter.
+fn take_mode(parameters: &mut Parameters, url_has_roots: bool) -> Result<Mode, StoreError> {
+    let asks_for_tls = TLS_PARAMETERS
+        .iter()
+        .any(|name| parameters.get(name).is_some());
+    match parameters.take_choice("sslmode", &MODES)? {
+        Some(Mode::Disable) if url_has_roots => Err(invalid(
+            "`sslrootcert` cannot be combined with `sslmode=disable` or PGSSLMODE=disable; remove one",
+        )),
+        Some(mode) if url_has_roots => Ok(mode.max(Mode::Require)),
+        Some(mode) => Ok(mode),
+        None if asks_for_tls => Ok(Mode::Require),
+        None => Ok(Mode::Prefer),
     }
 }
 
@@ -84,9 +89,9 @@ impl Tls {
         parameters: &mut Parameters,
         url_has_roots: bool,
     ) -> Result<Self, StoreError> {
-        let mut mode = parameters
-            .take_choice("sslmode", &MODES)?
-            .unwrap_or(Mode::Prefer);
+        let mut mode = take_mode(parameters, url_has_roots)?;
+        parameters.take_choice("sslcertmode", &[("allow", ())])?;
+        let names_key = parameters.get("sslkey").is_some();
         let wants_system = parameters.get("sslrootcert").as_deref() == Some("system");
         let mut file = |name, default| {
             let default = user_file(&format!(".postgresql/{default}"), default);
@@ -96,23 +101,11 @@ impl Tls {
         let roots = file("sslrootcert", "root.crt").filter(|_| !wants_system);
         let certificate = file("sslcert", "postgresql.crt");
         let key = file("sslkey", "postgresql.key");
-        if let Some(file) = &certificate
-            && mode != Mode::Disable
-            && is_missing(file)
-        {
-            tracing::warn!("sslcert {file:?} not found; connecting without a client certificate");
+        if names_key && certificate.is_none() && mode != Mode::Disable {
+            return Err(invalid("`sslkey` needs an `sslcert`"));
         }
-        // In the optional modes, libpq falls back to plain text if a check fails, and akt does not.
-        // So a root file that the URL does not name, perhaps another server's, must not apply.
-        let trust = match roots.filter(|_| url_has_roots || mode >= Mode::Require) {
-            // libpq also skips a file that the URL names, but a typo there must not end the checks.
-            Some(file) if mode == Mode::Require && !url_has_roots && is_missing(&file) => {
-                tracing::warn!("sslrootcert {file:?} not found; the server is not verified");
-                Trust::OptionalFile(OptionalFile {
-                    path: file,
-                    was_found: AtomicBool::new(false),
-                })
-            }
+        // The optional modes accept plain text, so a check of the certificate would protect nothing.
+        let trust = match roots.filter(|_| mode >= Mode::Require) {
             Some(file) => Trust::File(file),
             None if wants_system || mode >= Mode::VerifyCa => {
                 // A public CA signs a certificate for anyone, so only the name means anything.
@@ -124,7 +117,7 @@ impl Tls {
         };
         let name_check = match mode {
             Mode::VerifyFull => NameCheck::Requested,
-            Mode::Prefer | Mode::Require if url_has_roots => NameCheck::Implied,
+            Mode::Require if url_has_roots => NameCheck::Implied,
             Mode::VerifyCa if url_has_roots => NameCheck::WarnOnly,
             _ => NameCheck::Skipped,
         };
@@ -148,12 +141,10 @@ impl Tls {
 
     /// Returns the modes in which to try a TCP connection, in order.
     pub(super) fn attempts(&self) -> &'static [SslMode] {
-        match (self.mode, &self.trust) {
-            (Mode::Disable, _) => &[SslMode::Disable],
-            (Mode::Allow, _) => &[SslMode::Disable, SslMode::Require],
-            (Mode::Prefer, Trust::Anything) => &[SslMode::Prefer, SslMode::Disable],
-            // Unlike in libpq, a certificate that fails its check does not lead to plain text.
-            (Mode::Prefer, _) => &[SslMode::Prefer],
+        match self.mode {
+            Mode::Disable => &[SslMode::Disable],
+            Mode::Allow => &[SslMode::Disable, SslMode::Require],
+            Mode::Prefer => &[SslMode::Prefer, SslMode::Disable],
             _ => &[SslMode::Require],
         }
     }
@@ -170,10 +161,7 @@ impl Tls {
             roots: match &self.trust {
                 Trust::Anything => None,
                 Trust::System(roots) => Some(Arc::clone(roots)),
-                Trust::OptionalFile(file) if !file.is_required() => None,
-                Trust::File(file) | Trust::OptionalFile(OptionalFile { path: file, .. }) => {
-                    Some(Arc::new(roots_of(read("sslrootcert", file)?, true)?))
-                }
+                Trust::File(file) => Some(Arc::new(roots_of(read("sslrootcert", file)?, true)?)),
             },
             host,
             name_check: self.name_check,
@@ -195,7 +183,11 @@ impl Tls {
     }
 
     fn identity(&self, provider: &CryptoProvider) -> Result<Option<SingleCertAndKey>, StoreError> {
-        let Some(certificate) = self.certificate.as_ref().filter(|file| !is_missing(file)) else {
+        let Some(certificate) = self
+            .certificate
+            .as_ref()
+            .filter(|_| self.mode != Mode::Disable)
+        else {
             return Ok(None);
         };
         let chain = read("sslcert", certificate)?;
@@ -214,12 +206,6 @@ impl Tls {
         // `with_client_auth_cert` would parse the certificate, and refuse X.509 version 1.
         Ok(Some(CertifiedKey::new(chain, key).into()))
     }
-}
-
-/// A file that the process may not read is not missing, and so is an error.
-fn is_missing(file: &Path) -> bool {
-    file.metadata()
-        .is_err_and(|error| matches!(error.kind(), NotFound | NotADirectory))
 }
 
 fn read(parameter: &str, file: &Path) -> Result<Vec<CertificateDer<'static>>, StoreError> {
@@ -245,21 +231,4 @@ fn roots_of(
     }
     let private = if is_private { certificates } else { Vec::new() };
     Ok(Roots { anchors, private })
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn optional_root_file_stays_required_once_found() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = super::OptionalFile {
-            path: folder.path().join("root.crt"),
-            was_found: false.into(),
-        };
-        assert!(!file.is_required());
-        std::fs::write(&file.path, "").unwrap();
-        assert!(file.is_required());
-        std::fs::remove_file(&file.path).unwrap();
-        assert!(file.is_required());
-    }
 }

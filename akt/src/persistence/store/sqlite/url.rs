@@ -23,6 +23,12 @@ enum Target {
 }
 
 impl SqliteStore {
+    /// Returns `true` if `sqlite:` followed by `location` is the URL of a database in memory.
+    pub(in crate::persistence) fn is_in_memory(location: &str) -> bool {
+        let target = parse(location.strip_prefix("//").unwrap_or(location));
+        matches!(target, Ok(Target::Memory { .. }))
+    }
+
     /// Opens the store whose URL is `sqlite:` followed by `location`.
     pub(in crate::persistence) async fn open_url(location: &str) -> Result<Self, StoreError> {
         let location = location.strip_prefix("//").unwrap_or(location).to_owned();
@@ -75,10 +81,9 @@ fn resolve(location: &str) -> Result<Target, StoreError> {
 
 fn parse(location: &str) -> Result<Target, StoreError> {
     // A question mark that no parameters follow is part of the file name.
-    let is_query = |query: &str| query.split('&').all(|pair| pair.contains('='));
     let split = location
         .split_once('?')
-        .filter(|(_, query)| is_query(query));
+        .filter(|(_, query)| query.contains('='));
     let (name, query) = split.unwrap_or((location, ""));
     let name = match name.strip_prefix("file:") {
         Some(name) => name.strip_prefix("//").unwrap_or(name),
@@ -89,18 +94,24 @@ fn parse(location: &str) -> Result<Target, StoreError> {
         .unwrap_or(name.into());
 
     let mut mode = "rwc";
-    for (key, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
-        match (key, value) {
-            ("mode", "rw" | "rwc" | "memory") => mode = value,
+    for pair in query.split('&').filter(|pair| !pair.is_empty()) {
+        match pair.split_once('=').unwrap_or((pair, "")) {
+            ("mode", value @ ("rw" | "rwc" | "memory")) => mode = value,
             ("mode", _) => return Err(invalid("the SQLite mode must be rw, rwc or memory")),
-            ("immutable", "true" | "1") => return Err(invalid("a store cannot be immutable")),
             // A shared cache changes only how the connections of one process lock.
-            ("cache" | "immutable", _) => {}
-            _ => tracing::warn!(parameter = key, "ignoring a parameter of the SQLite URL"),
+            ("cache", "shared" | "private") | ("immutable", "false" | "0") => {}
+            ("cache", _) => return Err(invalid("the SQLite cache must be shared or private")),
+            ("immutable", _) => return Err(invalid("a store cannot be immutable")),
+            (key, _) => {
+                return Err(invalid(format!(
+                    "the parameter `{key}` of the SQLite URL is not supported; remove it"
+                )));
+            }
         }
     }
     Ok(match (&*name, mode) {
         (":memory:", _) | ("", "memory") => Target::Memory { name: None },
+        ("", _) => return Err(invalid("the SQLite URL names no file; write `sqlite:PATH`")),
         (name, "memory") => Target::Memory {
             name: Some(name.to_owned()),
         },
