@@ -109,7 +109,7 @@ impl Handoff for SlotHandoff {
             && let Some(migration) = &kind.migration
         {
             let mut buffer = AlignedBuffer::new();
-            if let Err(error) = (migration.save)(state, &mut buffer) {
+            if let Err(error) = migration.save(state, &mut buffer) {
                 return migration_failed(entry, &error);
             }
             entry.set_state(buffer.into_bytes());

@@ -42,6 +42,7 @@ impl Grains {
             kinds_of_other_roles: Vec::new(),
             actors: ActorKinds::default(),
             contracts: Vec::new(),
+            migrated: Vec::new(),
             homes: BTreeMap::new(),
             hosting: Hosting {
                 weight: 1,
@@ -179,14 +180,16 @@ impl fmt::Debug for Grains {
 /// to its closure.
 #[must_use]
 pub struct GrainsBuilder {
-    cluster: Cluster,
+    pub(super) cluster: Cluster,
     pub(super) kinds: Vec<Arc<Registration>>,
     #[cfg(feature = "persistence")]
     pub(super) kinds_of_other_roles: Vec<Arc<Registration>>,
     actors: ActorKinds,
     /// One for each registration, including the kinds of other roles.
     pub(super) contracts: Vec<AddToLock>,
-    homes: BTreeMap<KindId, Home>,
+    /// The types that each kind migrates, including the kinds of other roles.
+    migrated: Vec<(&'static str, Vec<WireType>)>,
+    pub(super) homes: BTreeMap<KindId, Home>,
     hosting: Hosting,
     eviction: eviction::Settings,
     pub(super) invalid: Option<GrainsError>,
@@ -218,6 +221,9 @@ impl GrainsBuilder {
         let id = kind.name().kind_id();
         let name = kind.name().text;
         self.contracts.push(kind.add_to_lock);
+        if let Some(migration) = &kind.migration {
+            self.migrated.push((name, migration.types().collect()));
+        }
         if kind.workers > 0
             && (kind.is_strict()
                 || kind.migration.is_some()
@@ -308,6 +314,11 @@ impl GrainsBuilder {
         let mut contracts = Contracts::default();
         for add in &self.contracts {
             add(&mut contracts);
+        }
+        for (name, types) in &self.migrated {
+            let field = |(index, ty): (usize, &WireType)| (format!("field {index}"), *ty);
+            let fields: Vec<_> = types.iter().enumerate().map(field).collect();
+            contracts.entry("migrate", (*name).to_owned(), &fields);
         }
         contracts.into_lock()
     }

@@ -280,7 +280,7 @@ impl Host {
                 && let Some(remote) = self.router.remote()
             {
                 entry.clear_state();
-                if let Err(error) = remote.within(|| (migration.restore)(&mut *grain, &state)) {
+                if let Err(error) = remote.within(|| migration.restore(&mut *grain, &state)) {
                     migration_failed(entry, &error);
                 }
             }

@@ -19,7 +19,9 @@ use crate::remote::Remote;
 use crate::schema::{AddToLock, Contracts};
 use crate::supervision::{Directive, ErasedFailure, Failure, Restart};
 use crate::system::ActorSystem;
-use crate::wire::{AlignedBuffer, CodecError, EncodeError, KeyBytes, KeyError, KeyField, Wire};
+use crate::wire::{
+    AlignedBuffer, CodecError, EncodeError, KeyBytes, KeyError, KeyField, Wire, WireType,
+};
 
 /// Creates a grain from its key.
 type Factory = dyn Fn(&dyn Any) -> Box<dyn Any> + Send + Sync;
@@ -99,9 +101,53 @@ type StoredTypes = fn(&Arc<Registration>) -> Option<Arc<dyn crate::persistence::
 #[cfg(feature = "persistence")]
 type DeletionRecords = fn(&[u8]) -> Vec<crate::persistence::store::Record>;
 
-pub(super) struct Migration {
-    pub(super) save: Box<Save>,
-    pub(super) restore: Box<Restore>,
+/// The fields that a grain carries along. Each is sent after its length, in the order of registration.
+#[derive(Default)]
+pub(super) struct Migration(Vec<MigratedField>);
+
+struct MigratedField {
+    ty: WireType,
+    save: Box<Save>,
+    restore: Box<Restore>,
+}
+
+impl Migration {
+    pub(super) fn types(&self) -> impl Iterator<Item = WireType> {
+        self.0.iter().map(|field| field.ty)
+    }
+
+    pub(super) fn save(
+        &self,
+        grain: &mut dyn Any,
+        out: &mut AlignedBuffer,
+    ) -> Result<(), EncodeError> {
+        for field in &self.0 {
+            let mut value = AlignedBuffer::new();
+            (field.save)(grain, &mut value)?;
+            let length = u32::try_from(value.len()).unwrap_or(u32::MAX);
+            out.extend_from_slice(&length.to_le_bytes());
+            out.extend_from_slice(value.as_slice());
+        }
+        Ok(())
+    }
+
+    /// Restores every field that it can, and returns the first error. Another release may have sent
+    /// more or fewer fields.
+    pub(super) fn restore(&self, grain: &mut dyn Any, mut state: &[u8]) -> Result<(), CodecError> {
+        let mut result = Ok(());
+        for field in &self.0 {
+            let Some((length, rest)) = state.split_first_chunk() else {
+                break;
+            };
+            let length = usize::try_from(u32::from_le_bytes(*length))?;
+            let (value, rest) = rest
+                .split_at_checked(length)
+                .ok_or("the state is truncated")?;
+            state = rest;
+            result = result.and((field.restore)(grain, value));
+        }
+        result
+    }
 }
 
 /// The system's defaults that a kind overrides for its activations.
@@ -417,8 +463,10 @@ impl<G: Grain> GrainKind<G> {
     /// other datacenter activates the grain, even if the home is unreachable.
     ///
     /// To detect conflicting functions, a node sends hashes of the kind's last 1,024 activated keys to
-    /// trusted datacenters every five refresh intervals. After it starts, it also scans 256 stored keys per
-    /// second for data whose home is elsewhere. Both checks only log warnings.
+    /// trusted datacenters every five refresh intervals. That check only logs warnings.
+    ///
+    /// A start reads stored keys for up to a second, and fails if a grain's home has become a datacenter that
+    /// does not use this store. The node then reads 256 keys per second, and warns of any others.
     #[cfg(feature = "datacenter")]
     pub fn home<S: Into<String>>(
         mut self,
@@ -437,10 +485,14 @@ impl<G: Grain> GrainKind<G> {
     /// restored on the new owner between the factory and the start hook. It can evolve like a
     /// message.
     ///
+    /// Call this once for each field. Releases match the fields by their order, so add a new one last.
+    ///
     /// If the state exceeds the message size limit or cannot be deserialized, an error is logged
     /// and the grain starts from its factory. Passivation, failures and crashes do not keep it.
     pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {
-        self.erased.migration = Some(Migration {
+        let migration = self.erased.migration.get_or_insert_default();
+        migration.0.push(MigratedField {
+            ty: WireType::of::<S>(),
             save: Box::new(move |grain, out| state(typed(grain)).encode_named(None, out)),
             restore: Box::new(move |grain, bytes| restore(typed(grain), state, bytes)),
         });
