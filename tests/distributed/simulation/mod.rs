@@ -19,6 +19,7 @@ mod keep_alive;
 mod lease;
 mod live;
 mod liveness;
+mod migrated_fields;
 mod names;
 mod partial_faults;
 mod pending_work;
