@@ -32,7 +32,7 @@ const CALLERS: u64 = 256;
 const DATA: &[u8] = &[7; 200];
 const PERIOD: Duration = Duration::from_secs(1);
 
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-benches.Room", durable)]
 #[derive(Default)]
 struct Room {
     posts: DurableLog<Vec<u8>>,
@@ -69,7 +69,7 @@ impl Room {
     }
 }
 
-#[grain(key = u64, durable(events = Vec<u8>))]
+#[grain(key = u64, name = "akt-benches.Journaled", durable(events = Vec<u8>))]
 #[derive(Default)]
 struct Journaled(Vec<u8>);
 
@@ -86,7 +86,7 @@ impl Journaled {
     }
 }
 
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-benches.Customer", durable)]
 #[derive(Default)]
 struct Customer {
     #[index]
@@ -103,7 +103,7 @@ impl Customer {
     }
 }
 
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-benches.Login", durable)]
 #[derive(Default)]
 struct Login {
     #[index(unique)]

@@ -31,7 +31,7 @@ const PERIOD: Duration = Duration::from_secs(1);
 const TABLE: &str =
     "CREATE TABLE plain (key BIGINT, number BIGINT, data BYTEA, PRIMARY KEY (key, number))";
 
-#[grain(key = i64, durable)]
+#[grain(key = i64, name = "akt-benches.Register", durable)]
 #[derive(Default)]
 struct Register(Vec<u8>);
 
@@ -43,7 +43,7 @@ impl Register {
     }
 }
 
-#[grain(key = i64, durable(events = Vec<u8>))]
+#[grain(key = i64, name = "akt-benches.Journaled", durable(events = Vec<u8>))]
 #[derive(Default)]
 struct Journaled(Vec<u8>);
 

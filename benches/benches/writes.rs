@@ -86,7 +86,7 @@ impl Journaled {
     }
 }
 
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-benches.Document", durable)]
 #[derive(Default)]
 struct Document {
     body: String,
@@ -107,7 +107,7 @@ impl Document {
 }
 
 /// A [`Document`] that stores only its changes.
-#[grain(key = u64, durable(events = Option<String>))]
+#[grain(key = u64, name = "akt-benches.JournaledDocument", durable(events = Option<String>))]
 #[derive(Default)]
 struct JournaledDocument {
     body: String,

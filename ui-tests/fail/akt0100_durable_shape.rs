@@ -1,13 +1,13 @@
 //! AKT0100: state cannot be stored.
 use akt::prelude::*;
 
-#[actor(durable)]
+#[actor(name = "Counter", durable)]
 pub struct Counter(u64, &'static str);
 
 #[handlers]
 impl Counter {}
 
-#[actor(durable)]
+#[actor(name = "Light", durable)]
 pub enum Light { On, Off }
 
 #[handlers]

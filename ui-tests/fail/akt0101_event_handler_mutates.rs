@@ -1,7 +1,7 @@
 //! AKT0101: event-sourced handler takes `&mut self`.
 use akt::prelude::*;
 
-#[actor(durable(events = u64))]
+#[actor(name = "Counter", durable(events = u64))]
 pub struct Counter(u64);
 
 #[handlers]

@@ -1,13 +1,13 @@
 //! AKT0102: incomplete persistence declaration.
 use akt::prelude::*;
 
-#[actor(durable(snapshot_every = 10))]
+#[actor(name = "Counter", durable(snapshot_every = 10))]
 pub struct Counter(u64);
 
 #[handlers]
 impl Counter {}
 
-#[actor(durable(events = u64))]
+#[actor(name = "NoHook", durable(events = u64))]
 pub struct NoHook;
 
 #[handlers]

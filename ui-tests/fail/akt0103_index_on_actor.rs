@@ -1,7 +1,7 @@
 //! AKT0103: invalid index.
 use akt::prelude::*;
 
-#[actor(durable)]
+#[actor(name = "Counter", durable)]
 pub struct Counter {
     #[index]
     count: u64,

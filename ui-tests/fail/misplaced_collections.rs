@@ -3,7 +3,7 @@ use akt::prelude::*;
 
 type Lines = DurableLog<String>;
 
-#[actor(durable)]
+#[actor(name = "Room", durable)]
 pub struct Room {
     #[transient]
     pub lines: Lines,
@@ -13,13 +13,13 @@ pub struct Room {
 #[handlers]
 impl Room {}
 
-#[actor(durable(changes))]
+#[actor(name = "Audited", durable(changes))]
 pub struct Audited(pub Lines);
 
 #[handlers]
 impl Audited {}
 
-#[actor(durable(events = String))]
+#[actor(name = "Sourced", durable(events = String))]
 pub struct Sourced(pub Lines);
 
 #[handlers]

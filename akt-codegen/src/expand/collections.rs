@@ -31,11 +31,11 @@ pub(crate) fn list(model: &Message) -> TokenStream {
             conditions,
             member,
             name,
-            is_redacted,
             ..
         } = field;
         let probe = probe(model, field);
-        quote!(#conditions #probe::list(&self.#member, #name, #is_redacted, __found);)
+        let is_hidden = field.is_hidden();
+        quote!(#conditions #probe::list(&self.#member, #name, #is_hidden, __found);)
     });
     quote! {
         fn list_collections(&self, __found: &mut dyn ::core::any::Any) {

@@ -59,6 +59,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
             #marker {
                 const OPTIONS: #akt::DurableOptions = {
                     let mut __options = #akt::DurableOptions::DEFAULT;
+                    __options.describe = <Self as #akt::Durable>::describe_stored;
                     #options
                     #index_options
                     __options

@@ -178,3 +178,18 @@ pub(crate) fn indexes_need_a_grain(model: &Actor, diagnostics: &mut Diagnostics)
         diagnostics.report(&Code::INVALID_INDEX, &index.ident, text, help);
     }
 }
+
+/// The default name would change with the package or the type, and leave the stored data behind.
+pub(crate) fn durable_has_a_name(model: &Actor, diagnostics: &mut Diagnostics) {
+    if model.durable.is_none() || model.name.is_some() {
+        return;
+    }
+    let ident = model.ident.unraw();
+    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_else(|_| "package".to_owned());
+    diagnostics.report(
+        &Code::NO_STORED_NAME,
+        &model.ident,
+        format!("`{ident}` is durable, so it needs a `name` to store its data under"),
+        format!("add `name = \"{package}.{ident}\"`, which is the name of any data that it has now"),
+    );
+}

@@ -53,7 +53,7 @@ impl NodeBuilder {
     /// Applies the registrations on a system of their own, which joins no cluster and hosts nothing.
     pub(super) fn inspect_registrations<T: Send + 'static>(
         self,
-        inspect: fn(GrainsBuilder) -> BoxFuture<'static, Result<T, NodeError>>,
+        inspect: impl FnOnce(GrainsBuilder) -> BoxFuture<'static, Result<T, NodeError>> + Send + 'static,
     ) -> BoxFuture<'static, Result<T, NodeError>> {
         Box::pin(async move {
             let kinds = self.kinds.into_iter();

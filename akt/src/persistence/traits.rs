@@ -75,6 +75,7 @@ pub struct DurableOptions {
     /// `Duration::MAX` keeps keys forever, and `None` selects the default of 30 days.
     pub idempotency_max_age: Option<Duration>,
     pub has_transient_fields: bool,
+    pub describe: fn(&mut StoredSchema),
 }
 
 impl DurableOptions {
@@ -94,6 +95,7 @@ impl DurableOptions {
         idempotency_ttl: None,
         idempotency_max_age: None,
         has_transient_fields: false,
+        describe: |_| {},
     };
 }
 
@@ -150,7 +152,7 @@ impl<A: Actor> Ctx<A> {
     /// #[message]
     /// struct Deposited(u64);
     ///
-    /// #[actor(durable(events = Deposited))]
+    /// #[actor(name = "Account", durable(events = Deposited))]
     /// struct Account(u64);
     ///
     /// #[handlers]

@@ -31,6 +31,7 @@ const IS_INCOMPLETE: u8 = 2;
 const HAS_STORE_ID: u8 = 4;
 const HAS_PIN: u8 = 8;
 const NEEDS_BACKFILL: u8 = 16;
+const LACKS_SETUP: u8 = 32;
 
 /// Differs between projections, and between the builds of each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,6 +57,8 @@ pub(super) struct Build {
     /// The output must have every stored state. A build that starts at the end or at a given time does not
     /// need that. It is not set in a record that version 0.1.4 wrote last.
     pub(super) needs_backfill: bool,
+    /// Nothing clears the output, so a rebuild would add to it. Version 0.1 did not record this.
+    pub(super) lacks_setup: bool,
     /// Some events had been deleted before the setup.
     pub(super) is_incomplete: bool,
     /// The store in which the tables are known to match the offsets. It is missing from a record
@@ -82,6 +85,7 @@ impl Build {
             generation,
             reads_states,
             needs_backfill: false,
+            lacks_setup: false,
             is_incomplete: false,
             store_id: None,
             pin: None,
@@ -100,6 +104,7 @@ impl Build {
     pub(super) fn insert_into(self, failures: &mut BTreeMap<u16, u64>) {
         let flags = (u8::from(self.reads_states) * READS_STATES)
             | (u8::from(self.needs_backfill) * NEEDS_BACKFILL)
+            | (u8::from(self.lacks_setup) * LACKS_SETUP)
             | (u8::from(self.is_incomplete) * IS_INCOMPLETE)
             | (u8::from(self.store_id.is_some()) * HAS_STORE_ID)
             | (u8::from(self.pin.is_some()) * HAS_PIN);
@@ -122,6 +127,7 @@ impl Build {
         let mut number = || rest.try_get_u64().ok();
         let mut build = Self::new(Generation(number()?), flags & READS_STATES != 0);
         build.needs_backfill = flags & NEEDS_BACKFILL != 0;
+        build.lacks_setup = flags & LACKS_SETUP != 0;
         build.is_incomplete = flags & IS_INCOMPLETE != 0;
         if flags & HAS_STORE_ID != 0 {
             build.store_id = number();

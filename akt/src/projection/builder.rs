@@ -8,7 +8,7 @@ use futures_util::{FutureExt, TryFutureExt};
 use super::handler::{Closures, Definition, Failure, Handler, Options, Started, Work, intern};
 use super::parts::SEPARATOR;
 use super::{
-    BoxError, Event, Feed, ProjectionError, ProjectionHandle, Projections, SkippedEvent,
+    Added, BoxError, Event, Feed, ProjectionError, ProjectionHandle, Projections, SkippedEvent,
     Transaction,
 };
 use crate::base::backoff::Backoff;
@@ -198,6 +198,8 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
         Self {
             options: Options {
                 name,
+                former_name: None,
+                new_name: None,
                 root: None,
                 kind: feed.kind,
                 reads_states: feed.reads_states,
@@ -267,6 +269,26 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
         self
     }
 
+    /// Continues with the offsets of the name that the projection had before. After [`and`](Self::and) or
+    /// [`and_sql`](Self::and_sql), it is the former name of that part.
+    ///
+    /// The offsets stay under the former name, so the rename can be deployed one node at a time and rolled back.
+    /// Keep the call for as long as the projection exists. Lists and metrics show the former name, and
+    /// nodes that do not run the projection know only that one.
+    ///
+    /// ```
+    /// use akt::projection::{Feed, Projection};
+    ///
+    /// fn receipts(purchases: Feed<u64, i64>) -> Projection<u64, i64> {
+    ///     Projection::new("receipts", purchases, |_, _| async { Ok(()) }).renamed_from("mails")
+    /// }
+    /// ```
+    pub fn renamed_from(mut self, former: &'static str) -> Self {
+        let feed = self.parts.last_mut().unwrap_or(&mut self.options);
+        feed.former_name = Some(former);
+        self
+    }
+
     /// Handles only the events for which `accepts` returns `true`.
     pub fn filter(
         mut self,
@@ -316,10 +338,13 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     /// Runs the projection on a node that has already started, until the node shuts down or leaves.
     ///
     /// # Errors
-    /// Fails if the name is invalid or taken, or if the store fails or lacks SQL that is needed.
+    /// Fails if the name is invalid or taken, or if the store fails or lacks SQL that is needed. It also fails if
+    /// the projection is new, and seems to be a stored one that was [renamed](Self::renamed_from).
     pub async fn start(self, cluster: &Cluster) -> Result<ProjectionHandle, ProjectionError> {
         let name = self.options.name;
-        for registered in Definition::register_all(self.into_definitions(), cluster).await? {
+        let definitions = self.into_definitions();
+        Definition::check_all(&definitions, cluster.system()).await?;
+        for registered in Definition::register_all(definitions, cluster, Added::Later).await? {
             registered.start()?;
         }
         Ok(Projections::of(cluster).get(name))
@@ -333,12 +358,20 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
 }
 
 fn definitions(
-    root: Options,
+    mut root: Options,
     mut parts: Vec<Options>,
     handlers: Vec<Box<dyn Handler>>,
 ) -> Vec<Definition> {
+    let name_in_code = root.name;
+    if let Some(former) = root.former_name {
+        root.new_name = Some(root.name);
+        root.name = former;
+    }
     for part in &mut parts {
-        part.name = intern(format!("{}{SEPARATOR}{}", root.name, part.name));
+        let new_name = intern(format!("{name_in_code}{SEPARATOR}{}", part.name));
+        let stored = part.former_name.unwrap_or(part.name);
+        part.name = intern(format!("{}{SEPARATOR}{stored}", root.name));
+        part.new_name = (new_name != part.name).then_some(new_name);
         part.root = Some(root.name);
         part.on_error = root.on_error;
         part.backoff = root.backoff;

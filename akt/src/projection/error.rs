@@ -44,6 +44,13 @@ pub enum ProjectionError {
         /// The kind that it reads.
         kind: String,
     },
+    /// A rebuild was refused, because no setup clears the projection's output. See
+    /// [`force_rebuild`](super::ProjectionHandle::force_rebuild).
+    #[error(
+        "the projection {0:?} has no setup, so a rebuild would repeat its effects; give it a setup that \
+         clears its output, or force the rebuild"
+    )]
+    NoSetup(String),
     /// The projection has halted, with this error.
     #[error("the projection has halted: {0}")]
     Halted(String),
@@ -68,6 +75,7 @@ impl ProjectionError {
             | Self::InUse(_)
             | Self::NothingToSkip(_)
             | Self::HistoryDeleted { .. }
+            | Self::NoSetup(_)
             | Self::Halted(_)
             | Self::ShuttingDown => false,
         }

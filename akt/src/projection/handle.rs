@@ -77,7 +77,7 @@ impl Projections {
     pub fn get(&self, name: impl Into<String>) -> ProjectionHandle {
         ProjectionHandle {
             all: self.clone(),
-            name: name.into(),
+            name: Service::of(self.cluster.system()).stored_name(name.into()),
         }
     }
 
@@ -327,12 +327,13 @@ impl ProjectionHandle {
     /// # Errors
     /// Also fails with [`ProjectionError::HistoryDeleted`], and changes nothing, if `keep_events` or
     /// `ctx.delete_state()` has deleted events of the kind. A feed of state changes needs no history.
+    /// Fails with [`ProjectionError::NoSetup`] if the projection has no setup that clears its output.
     pub async fn rebuild(&self) -> Result<(), ProjectionError> {
         self.send(Command::Rebuild).await
     }
 
-    /// Like [`rebuild`](Self::rebuild), even if events were deleted. The output then lacks them, which
-    /// [`Status::is_incomplete`] reports.
+    /// Like [`rebuild`](Self::rebuild), even if the projection has no setup, or if events were deleted. The
+    /// output then lacks those events, which [`Status::is_incomplete`] reports.
     ///
     /// # Errors
     /// See [`ProjectionHandle`].
@@ -349,8 +350,20 @@ impl ProjectionHandle {
     ///
     /// # Errors
     /// See [`ProjectionHandle`]. A call that fails or is canceled may leave the projection paused.
-    /// Repeat it then, because resuming may rebuild from the start.
+    /// Repeat it then, because resuming may rebuild from the start. Fails with [`ProjectionError::NoSetup`],
+    /// and changes nothing, if the projection has no setup.
     pub async fn rebuild_from(&self, time: SystemTime) -> Result<(), ProjectionError> {
+        let store = self.all.store().await?;
+        self.root().check_setup(&*store).await?;
+        self.force_rebuild_from(time).await
+    }
+
+    /// Like [`rebuild_from`](Self::rebuild_from), even if the projection has no setup. Use it to send
+    /// events to a broker again.
+    ///
+    /// # Errors
+    /// See [`rebuild_from`](Self::rebuild_from).
+    pub async fn force_rebuild_from(&self, time: SystemTime) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
         let root = self.root();
         let kind = root.load(&*store).await?.kind;
@@ -470,6 +483,7 @@ impl ProjectionHandle {
                 self.warn_if_unversioned();
                 if command == Command::Rebuild {
                     root.check_history(store).await?;
+                    root.check_setup(store).await?;
                 }
                 root.apply(store, command).await?;
                 // The runners would do this too, but until then a part would report its old state.
@@ -515,6 +529,13 @@ impl ProjectionHandle {
                 return Ok(());
             }
         }
+    }
+
+    async fn check_setup(&self, store: &dyn Store) -> Result<(), ProjectionError> {
+        if self.load(store).await?.control.lacks_setup() {
+            return Err(ProjectionError::NoSetup(self.name.clone()));
+        }
+        Ok(())
     }
 
     /// If the first deletion falls between this check and the rewind, the setup reports it.
@@ -589,7 +610,10 @@ pub(super) fn rebuilt(record: &Record) -> Control {
 pub(super) fn rebuilt_as(record: &Record, generation: Generation) -> Control {
     let control = &record.control;
     let reads_states = control.build.is_some_and(|build| build.reads_states);
-    let build = Build::from_start(generation, reads_states);
+    let build = Build {
+        lacks_setup: control.lacks_setup(),
+        ..Build::from_start(generation, reads_states)
+    };
     Control {
         build: Some(build),
         runners: control.runners.clone(),

@@ -169,6 +169,10 @@ impl<K: GrainKey, T> Handler for Closures<K, T> {
 pub(super) struct Options {
     /// The name of the record, which is `projection/part` for a part.
     pub(super) name: &'static str,
+    /// The argument of `renamed_from`. It becomes `name` in a [`Definition`].
+    pub(super) former_name: Option<&'static str>,
+    /// The name in the code, if the record has another.
+    pub(super) new_name: Option<&'static str>,
     /// The projection that this is a [part](super::parts) of.
     pub(super) root: Option<&'static str>,
     pub(super) kind: &'static str,
@@ -210,6 +214,11 @@ pub(crate) struct Definition {
 impl Options {
     pub(super) fn has_setup(&self) -> bool {
         self.setup.is_some() || !self.setup_sql.is_empty()
+    }
+
+    /// A part has the setup of its root, so it never lacks one.
+    pub(super) fn lacks_setup(&self) -> bool {
+        self.root.is_none() && !self.has_setup()
     }
 
     /// Runs user code, turning a panic or a timeout into a failure.

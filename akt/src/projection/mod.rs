@@ -24,6 +24,7 @@ mod handle;
 mod handler;
 mod heads;
 mod history;
+mod identity;
 mod import;
 mod page;
 mod parts;
@@ -48,6 +49,7 @@ pub(crate) use handle::Command;
 pub use handle::{ProjectionHandle, Projections};
 pub(crate) use handler::Definition;
 pub use handler::{SkippedEvent, Transaction};
+pub(crate) use identity::Added;
 pub use publish::{BrokerMessage, Payload, PublishError, Publisher};
 pub use query::{EventStream, Offset};
 #[cfg(feature = "metrics")]

@@ -114,6 +114,10 @@ impl Control {
         self.build.is_some_and(|build| build.needs_backfill)
     }
 
+    pub(super) fn lacks_setup(&self) -> bool {
+        self.build.is_some_and(|build| build.lacks_setup)
+    }
+
     pub(super) fn store_id(&self) -> Option<u64> {
         self.build?.store_id
     }

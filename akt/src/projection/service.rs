@@ -19,7 +19,7 @@ use super::parts::SEPARATOR;
 use super::record::{Control, Record};
 use super::runner::Runner;
 use super::stall::Backlog;
-use super::{ProjectionError, import, renamed};
+use super::{Added, ProjectionError, identity, import, renamed};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::join::join_all;
 use crate::base::limits::{
@@ -30,7 +30,7 @@ use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
 use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{Positions, ProjectionChange, SLICES, Statement};
+use crate::persistence::store::{Positions, ProjectionChange, SLICES, SaveOutcome, Statement};
 use crate::persistence::{Store, polling, startup};
 use crate::system::{ActorSystem, Phase};
 
@@ -38,6 +38,8 @@ use crate::system::{ActorSystem, Phase};
 #[derive(Default)]
 pub(super) struct Service {
     running: Mutex<BTreeMap<&'static str, Running>>,
+    /// The stored name of each projection and part that was renamed, by its new name.
+    stored_names: Mutex<BTreeMap<&'static str, &'static str>>,
     /// Makes the runners reload their records.
     pub(super) signal: watch::Sender<()>,
 }
@@ -96,6 +98,15 @@ impl Service {
         system.extension_or(Self::default)
     }
 
+    pub(super) fn names(&self) -> Vec<&'static str> {
+        self.running.lock().keys().copied().collect()
+    }
+
+    pub(super) fn stored_name(&self, name: String) -> String {
+        let stored = self.stored_names.lock().get(name.as_str()).copied();
+        stored.map_or(name, str::to_owned)
+    }
+
     pub(super) fn runs(&self, name: &str) -> bool {
         self.running.lock().contains_key(name)
     }
@@ -134,14 +145,20 @@ pub(crate) struct Registered {
 }
 
 impl Definition {
-    /// Registers the definitions in order, so that a part finds its root.
+    /// Registers the definitions in order, so that a part finds its root. They must have passed
+    /// [`check_all`](Self::check_all).
     pub(crate) async fn register_all(
         definitions: Vec<Self>,
         cluster: &Cluster,
+        added: Added,
     ) -> Result<Vec<Registered>, ProjectionError> {
+        let program = identity::program(cluster.system(), &definitions, added);
         let mut all = Vec::new();
         for definition in definitions {
             all.push(definition.register(cluster).await?);
+        }
+        if let Some(store) = all.first().map(|it| Arc::clone(&it.store)) {
+            Box::pin(identity::record(&*store, &program)).await?;
         }
         Ok(all)
     }
@@ -178,9 +195,31 @@ async fn prepare(system: &ActorSystem, options: &Options) -> Result<Record, Proj
     if options.uses_sql {
         require_sql(&*store, options.name).await?;
     }
+    note_setup(&*store, options).await?;
     let record = import::load_checked(&*store, options, system.wall_time()).await?;
     build::mark_started(&*store, options.name).await?;
     Ok(record)
+}
+
+/// Records whether the release that has started last has a setup, for the nodes that control the projection.
+async fn note_setup(store: &dyn Store, options: &Options) -> Result<(), ProjectionError> {
+    // Whether a write commits or loses to another node's, the next load shows the result.
+    loop {
+        let mut record = load_or_create(store, options).await?;
+        match &mut record.control.build {
+            Some(build) if build.lacks_setup != options.lacks_setup() => {
+                build.lacks_setup = options.lacks_setup();
+            }
+            _ => return Ok(()),
+        }
+        let change = ProjectionChange::Update {
+            data: record.control.encode()?,
+            rewinds: false,
+        };
+        if record.save(store, change, Vec::new()).await? == SaveOutcome::Committed {
+            return Ok(());
+        }
+    }
 }
 
 async fn require_sql(store: &dyn Store, name: &str) -> Result<(), StoreError> {
@@ -247,6 +286,9 @@ async fn create(store: &dyn Store, options: &Options) -> Result<(), StoreError> 
     } else {
         record.control.build = Some(Build::from_start(generation, options.reads_states));
     }
+    if let Some(build) = &mut record.control.build {
+        build.lacks_setup = options.lacks_setup();
+    }
     let change = ProjectionChange::Create {
         data: record.control.encode()?,
         offsets: Box::new(record.offsets),
@@ -289,6 +331,9 @@ impl Registered {
         let add_hook = || system.on_shutdown_of_part(Phase::BEFORE_STOP, "projections", stop);
         if system.is_shutting_down() || (running.is_empty() && add_hook().is_err()) {
             return Err(ProjectionError::ShuttingDown);
+        }
+        if let Some(new_name) = self.definition.options.new_name {
+            service.stored_names.lock().insert(new_name, name);
         }
         let heads = Heads::subscribe(system, kind);
         let receiver = heads.receiver.clone();

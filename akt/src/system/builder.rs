@@ -161,7 +161,8 @@ impl ActorSystemBuilder {
     /// Runs each handler in a `tracing` span. Disabled by default, in which case it has no cost.
     ///
     /// The span is named `akt.message`, has level `info`, and has the fields `actor.path`, `method`
-    /// and `uid`. It is entered on every poll of the handler and closed when the handler completes.
+    /// and `uid`. Its field `arguments` has the arguments that are marked `#[traced]`. It is entered on every
+    /// poll of the handler and closed when the handler completes.
     ///
     /// With OpenTelemetry, messages in a trace have spans regardless of this setting, and it makes
     /// every other message start a trace. Without OpenTelemetry, the span has no parent.

@@ -20,7 +20,7 @@ use crate::persistence::{Durable, Store, format};
 /// use akt::prelude::*;
 /// use akt::testkit::StateScenario;
 ///
-/// #[actor(durable)]
+/// #[actor(name = "Stock", durable)]
 /// #[derive(Default)]
 /// struct Stock(u64);
 ///

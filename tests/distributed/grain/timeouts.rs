@@ -19,7 +19,7 @@ trait Slow {
     fn work(&self);
 }
 
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-tests.Worker", durable)]
 #[derive(Default)]
 struct Worker {}
 

@@ -168,7 +168,7 @@ impl Counter {
     }
 }
 
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-tests.Ledger", durable)]
 #[derive(Default)]
 struct Ledger {
     entries: u64,

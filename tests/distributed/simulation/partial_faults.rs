@@ -17,7 +17,7 @@ use crate::simulation::SECOND;
 const SEED: u64 = 1;
 const KEYS: Range<u64> = 0..12;
 
-#[grain(key = u64, durable(events = u64))]
+#[grain(key = u64, name = "akt-tests.Tally", durable(events = u64))]
 #[derive(Default)]
 struct Tally {
     total: u64,
@@ -130,7 +130,7 @@ impl Rare {
     pub fn ping(&self) {}
 }
 
-#[actor(remote, durable)]
+#[actor(remote, name = "akt-tests.Ledger", durable)]
 #[derive(Default)]
 struct Ledger(u64);
 
@@ -252,7 +252,7 @@ fn only_one_of_two_joiners_without_a_link_becomes_a_host() {
 }
 
 /// Logs its key once a second.
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-tests.Metronome", durable)]
 #[derive(Default)]
 struct Metronome {
     ticks: u64,

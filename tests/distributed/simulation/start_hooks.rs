@@ -543,7 +543,7 @@ table! {
 }
 
 /// Adds up a log of ten entries, from the position in its state.
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-tests.Reader", durable)]
 #[derive(Default)]
 struct Reader {
     position: u64,

@@ -192,7 +192,7 @@ fn remote_calls_are_ordered_by_their_arguments() {
 }
 
 /// Records the amounts that its mailbox has seen.
-#[grain(key = u64, durable, mailbox = custom(PriorityMailbox::new(note)))]
+#[grain(key = u64, name = "akt-tests.Ledger", durable, mailbox = custom(PriorityMailbox::new(note)))]
 #[derive(Default)]
 struct Ledger {
     total: u64,

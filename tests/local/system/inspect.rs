@@ -419,7 +419,7 @@ fn panicking_debug_argument_only_skips_the_span() {
     #[handlers]
     impl Host {
         #[handler]
-        fn greet(&mut self, guest: Shy) -> u32 {
+        fn greet(&mut self, #[traced] guest: Shy) -> u32 {
             let Shy = guest;
             7
         }

@@ -16,8 +16,8 @@ const HOUR: Duration = Duration::from_hours(1);
 const DECLINER: u64 = 200;
 
 macro_rules! room {
-    ($room:ident, $state:ident, $($hook:tt)*) => {
-        #[grain(key = u64, durable, states(Open, Frozen))]
+    ($room:ident, $name:literal, $state:ident, $($hook:tt)*) => {
+        #[grain(key = u64, name = $name, durable, states(Open, Frozen))]
         #[derive(Default)]
         struct $room {
             balance: u64,
@@ -156,9 +156,10 @@ macro_rules! room {
     };
 }
 
-room!(Room, RoomState,);
+room!(Room, "akt-tests.Room", RoomState,);
 room!(
     Hooked,
+    "akt-tests.Hooked",
     HookedState,
     #[on(abort)]
     fn abort(&mut self) {
@@ -188,7 +189,7 @@ fn frozen_with(balance: u64, notes: &[&str]) -> View {
 }
 
 /// Fills its cache in a pipe, which a rebuild must run again.
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "akt-tests.Lazy", durable)]
 #[derive(Default)]
 struct Lazy {
     #[transient]
@@ -218,7 +219,7 @@ pub struct Job {
 }
 
 /// Its start hook fills a cache inside a stored field, resumes a job and sets a reminder.
-#[grain(key = u64, durable, states(Open, Frozen))]
+#[grain(key = u64, name = "akt-tests.Resuming", durable, states(Open, Frozen))]
 #[derive(Default)]
 struct Resuming(Job);
 

@@ -168,7 +168,7 @@ async fn error_before_any_change_keeps_the_transient_fields() {
     }
 }
 
-#[actor(durable)]
+#[actor(name = "akt-tests.Tally", durable)]
 #[derive(Default)]
 struct Tally {
     count: u64,

@@ -273,7 +273,7 @@ async fn running_saga_keeps_the_keys_of_its_signals() {
     assert_eq!(node.saga::<Waiter>("a").result().await, Ok(false));
 }
 
-#[actor(remote, durable(idempotency_max_age = "1m"))]
+#[actor(remote, name = "akt-tests.Door", durable(idempotency_max_age = "1m"))]
 #[derive(Default)]
 struct Door {
     visits: u64,

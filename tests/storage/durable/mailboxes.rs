@@ -29,7 +29,7 @@ macro_rules! cases {
         mod $module {
             use super::*;
 
-            #[grain(key = u64, durable, reentrancy = exclusive, mailbox = $($mailbox)+)]
+            #[grain(key = u64, name = "akt-tests.Recipient", durable, reentrancy = exclusive, mailbox = $($mailbox)+)]
             #[derive(Default)]
             struct Recipient(Received);
 
@@ -102,7 +102,7 @@ cases!(reject, bounded(100, reject));
 cases!(unstable_priority, priority(unstable));
 cases!(fair, fair(100));
 
-#[grain(key = u64, durable, states(Closed, Open), stash = 4)]
+#[grain(key = u64, name = "akt-tests.Shop", durable, states(Closed, Open), stash = 4)]
 #[derive(Default)]
 struct Shop(Vec<u64>);
 

@@ -105,9 +105,9 @@ where
 }
 
 macro_rules! kinds {
-    ($($kind:ident)*) => {
+    ($($kind:ident = $name:literal)*) => {
         $(
-            #[grain(key = u64, durable(events = u64))]
+            #[grain(key = u64, name = $name, durable(events = u64))]
             #[derive(Default)]
             struct $kind;
 
@@ -139,8 +139,36 @@ macro_rules! kinds {
 }
 
 kinds! {
-    Kind0 Kind1 Kind2 Kind3 Kind4 Kind5 Kind6 Kind7 Kind8 Kind9 Kind10 Kind11 Kind12 Kind13 Kind14
-    Kind15 Kind16 Kind17 Kind18 Kind19 Kind20 Kind21 Kind22 Kind23 Kind24 Kind25 Kind26 Kind27 Kind28 Kind29
+    Kind0 = "akt-tests.Kind0"
+    Kind1 = "akt-tests.Kind1"
+    Kind2 = "akt-tests.Kind2"
+    Kind3 = "akt-tests.Kind3"
+    Kind4 = "akt-tests.Kind4"
+    Kind5 = "akt-tests.Kind5"
+    Kind6 = "akt-tests.Kind6"
+    Kind7 = "akt-tests.Kind7"
+    Kind8 = "akt-tests.Kind8"
+    Kind9 = "akt-tests.Kind9"
+    Kind10 = "akt-tests.Kind10"
+    Kind11 = "akt-tests.Kind11"
+    Kind12 = "akt-tests.Kind12"
+    Kind13 = "akt-tests.Kind13"
+    Kind14 = "akt-tests.Kind14"
+    Kind15 = "akt-tests.Kind15"
+    Kind16 = "akt-tests.Kind16"
+    Kind17 = "akt-tests.Kind17"
+    Kind18 = "akt-tests.Kind18"
+    Kind19 = "akt-tests.Kind19"
+    Kind20 = "akt-tests.Kind20"
+    Kind21 = "akt-tests.Kind21"
+    Kind22 = "akt-tests.Kind22"
+    Kind23 = "akt-tests.Kind23"
+    Kind24 = "akt-tests.Kind24"
+    Kind25 = "akt-tests.Kind25"
+    Kind26 = "akt-tests.Kind26"
+    Kind27 = "akt-tests.Kind27"
+    Kind28 = "akt-tests.Kind28"
+    Kind29 = "akt-tests.Kind29"
 }
 
 /// Each commit deletes an event.

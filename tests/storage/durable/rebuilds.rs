@@ -14,7 +14,7 @@ impl Clerk {
     pub fn ping(&self) {}
 }
 
-#[grain(key = u64, durable, states(Loading, Open, Frozen))]
+#[grain(key = u64, name = "akt-tests.Shop", durable, states(Loading, Open, Frozen))]
 #[derive(Default)]
 struct Shop {
     notes: Vec<String>,
@@ -102,7 +102,7 @@ async fn grain_with_a_child_and_start_work_keeps_the_work_of_other_handlers() {
     );
 }
 
-#[grain(key = u64, durable, states(Loading, Open, Frozen))]
+#[grain(key = u64, name = "akt-tests.Poller", durable, states(Loading, Open, Frozen))]
 #[derive(Default)]
 struct Poller {
     #[transient]
@@ -199,7 +199,7 @@ async fn state_is_kept_if_the_pipe_of_a_caller_made_the_switch_before_that_of_th
 }
 
 /// Its key says how the start hook reaches `fetch`, which callers use too.
-#[grain(key = String, durable)]
+#[grain(key = String, name = "akt-tests.Fetcher", durable)]
 #[derive(Default)]
 struct Fetcher {
     #[transient]

@@ -106,7 +106,7 @@ async fn oversized_state_is_rejected() {
     assert_eq!(a.push(2).await, Ok(2));
 }
 
-#[actor(durable)]
+#[actor(name = "akt-tests.Total", durable)]
 struct Total(u64, #[transient] Log);
 
 #[handlers]

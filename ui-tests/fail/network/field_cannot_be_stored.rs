@@ -3,7 +3,7 @@ use akt::prelude::*;
 #[derive(Default)]
 pub struct MailClient;
 
-#[grain(key = u64, durable)]
+#[grain(key = u64, name = "Inbox", durable)]
 #[derive(Default)]
 pub struct Inbox {
     client: MailClient,

@@ -156,9 +156,7 @@ impl ::akt::__private::ActorSpec for Account {
     type Remoting = ::akt::__private::RemoteNo;
     type Fault = ::core::convert::Infallible;
     type State = ::akt::__private::NoStates;
-    const NAME: &'static ::core::primitive::str = ::core::concat!(
-        ::core::env!("CARGO_PKG_NAME"), ".", "Account"
-    );
+    const NAME: &'static ::core::primitive::str = "Account";
     const MAILBOX: ::akt::__private::MailboxKind = ::akt::__private::MailboxKind::Unbounded;
     ::akt::__private::durability_item!();
 }
@@ -190,9 +188,10 @@ impl ::akt::__private::ActorSpec for Account {
     > { ::akt::__private::replay_event:: < Self > (self, __event) } }
     #[automatically_derived] impl ::akt::__private::Durable for Account { const OPTIONS :
     ::akt::__private::DurableOptions = { let mut __options =
-    ::akt::__private::DurableOptions::DEFAULT; use ::akt::__private::NotCollection as _;
-    ::akt::__private::check_recorded_field(& ::akt::__private::CollectionProbe:: < u64 >
-    ::KIND); ::akt::__private::check_transient_field(&
+    ::akt::__private::DurableOptions::DEFAULT; __options.describe = < Self as
+    ::akt::__private::Durable > ::describe_stored; use ::akt::__private::NotCollection as
+    _; ::akt::__private::check_recorded_field(& ::akt::__private::CollectionProbe:: < u64
+    > ::KIND); ::akt::__private::check_transient_field(&
     ::akt::__private::CollectionProbe:: < Cache > ::KIND); __options.has_events = true;
     __options.has_transient_fields = true; __options.snapshot_version = 2; __options
     .keep_events = 10; __options.idempotency_ttl =

@@ -105,7 +105,7 @@ impl MethodTable {
         })
     }
 
-    /// Formats arguments in the named encoding as a span does, without the redacted ones.
+    /// Formats arguments in the named encoding, without the redacted ones.
     pub(crate) fn show(&self, method: MethodId, body: &Bytes) -> Option<String> {
         let text = (self.show)(named_call(method, body))?;
         // The release that stored the call may redact fields that this one does not.

@@ -82,6 +82,9 @@ pub struct Durability<A> {
 pub struct StoredSchema {
     /// The layout of a grain's key.
     pub(crate) key: Option<String>,
+    /// The names of the key's fields.
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(crate) key_labels: Vec<crate::wire::KeyLabel>,
     pub(crate) version: u32,
     /// The fingerprint of each stored field, by name.
     pub(crate) fields: BTreeMap<&'static str, u64>,
@@ -119,6 +122,9 @@ impl StoredSchema {
     /// Sets the type of the key.
     pub fn key<K: GrainKey>(&mut self) {
         self.key = Some(KeyReader::layout_of(|input| K::decode_key(input).is_ok()));
+        let mut shape = crate::wire::KeyShape::default();
+        K::describe_key(&mut shape);
+        self.key_labels = shape.labels;
     }
 
     /// Sets the version of the state.

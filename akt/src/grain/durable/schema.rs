@@ -3,7 +3,7 @@
 //! A mismatch normally fails the start. If the store does not respond in time, the node starts, and
 //! its durable grains wait for the check.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,8 +18,10 @@ use crate::base::time;
 use crate::grain::GrainsBuilder;
 use crate::grain::kind::Registration;
 use crate::grain::service::Service;
+use crate::persistence::data::schema::programs::Program;
 use crate::persistence::data::schema::{self, Extent};
 use crate::persistence::data::{StoredKind, UnregisteredKind};
+use crate::persistence::identity;
 use crate::persistence::journal::{DurableGrains, Journal};
 use crate::system::ActorSystem;
 
@@ -32,8 +34,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// A system extension.
 #[derive(Default)]
 struct SchemaCheck {
-    /// The kinds that are not checked.
-    accepted: Mutex<BTreeSet<String>>,
+    /// The datacenters to record as possible homes of each kind.
+    homes: Mutex<BTreeMap<String, BTreeSet<String>>>,
     /// The kinds that the program registers, but that only nodes with another role host.
     of_other_roles: Mutex<Vec<&'static str>>,
     has_passed: AtomicBool,
@@ -45,17 +47,30 @@ impl SchemaCheck {
         system.extension_or(Self::default)
     }
 
-    async fn run(&self, kinds: &[StoredKind], extent: Extent) -> Result<(), StoreError> {
-        let mut registered = self.of_other_roles.lock().clone();
-        registered.extend(kinds.iter().map(|kind| kind.types.name()));
+    fn program(&self, system: &ActorSystem, kinds: &[StoredKind]) -> Program {
+        let mut names = self.of_other_roles.lock().clone();
+        names.extend(kinds.iter().map(|kind| kind.types.name()));
+        Program {
+            name: system.name().to_owned(),
+            names: names.into_iter().map(str::to_owned).collect(),
+            is_partial: false,
+            homes: self.homes.lock().clone(),
+        }
+    }
 
+    async fn run(
+        &self,
+        system: &ActorSystem,
+        kinds: &[StoredKind],
+        extent: Extent,
+    ) -> Result<(), StoreError> {
+        let program = self.program(system, kinds);
         for kind in kinds {
             let name = kind.types.name();
-            let is_accepted = self.accepted.lock().contains(name);
-            if is_accepted {
+            if identity::is_accepted(system, name) {
                 tracing::warn!(kind = name, "the schema check is turned off for this kind");
             } else {
-                Box::pin(kind.check_for_orphans(&registered)).await?;
+                Box::pin(kind.check_for_orphans(&program)).await?;
                 let other_hosts = super::hosts::others(&kind.system, name);
                 Box::pin(kind.check_schema(extent, other_hosts)).await?;
             }
@@ -70,7 +85,9 @@ async fn check_once(system: &ActorSystem, kinds: &[StoredKind]) -> Result<(), St
     let store = &*journal.connect().await?.store;
     if store.inspectable().is_some() && !check.has_passed.load(Ordering::Acquire) {
         let deadline = time::later(time::now(), READ_TIME);
-        check.run(kinds, Extent::Changes { deadline }).await?;
+        check
+            .run(system, kinds, Extent::Changes { deadline })
+            .await?;
         check.has_passed.store(true, Ordering::Release);
     }
     Ok(())
@@ -81,7 +98,8 @@ async fn record_once(system: &ActorSystem, kinds: &[StoredKind]) -> Result<(), S
     let journal = Journal::of(system);
     let store = &*journal.connect().await?.store;
     if store.inspectable().is_some() && !check.is_recorded.load(Ordering::Acquire) {
-        Box::pin(schema::save(store, kinds)).await?;
+        let program = check.program(system, kinds);
+        Box::pin(schema::save(store, &program, kinds)).await?;
         check.is_recorded.store(true, Ordering::Release);
     }
     Ok(())
@@ -120,18 +138,21 @@ pub(super) async fn record(service: Arc<Service>, durable: Arc<DurableService>) 
 }
 
 impl GrainsBuilder {
-    /// Hosts the durable kind with this name even if its types do not match its stored data, and
-    /// records them as its schema. Later starts then pass without this setting.
-    pub fn accept_schema(self, kind: impl Into<String>) -> Self {
-        let check = SchemaCheck::of(self.system());
-        check.accepted.lock().insert(kind.into());
+    /// Turns the schema check off for the durable kind, saga, durable actor or projection with this name.
+    ///
+    /// The start records what it has accepted, so later starts pass without this setting. A durable
+    /// actor needs the setting until it has stored data of its own.
+    pub fn accept_schema(self, name: impl Into<String>) -> Self {
+        identity::accept(self.system(), name.into());
         self
     }
 
     /// Keeps a kind that this node does not host for the schema check.
     pub(in crate::grain) fn add_kind_of_other_role(&mut self, kind: Registration) {
         let check = SchemaCheck::of(self.system());
-        check.of_other_roles.lock().push(kind.name().text);
+        if kind.vtable.is_durable {
+            check.of_other_roles.lock().push(kind.name().text);
+        }
         self.kinds_of_other_roles.push(Arc::new(kind));
     }
 
@@ -150,6 +171,8 @@ impl GrainsBuilder {
             for kind in &kinds {
                 kind.check_entry_store().await?;
             }
+            let homes = super::rehomed::check_start(&self.cluster, &self.homes, &kinds).await?;
+            *SchemaCheck::of(system).homes.lock() = homes;
             check_once(system, &kinds).await?;
             // After a failure, `record` tries again.
             drop(record_once(system, &kinds).await);
@@ -169,7 +192,7 @@ impl GrainsBuilder {
         let mut kinds = self.stored_kinds(&self.kinds);
         kinds.extend(self.stored_kinds(&self.kinds_of_other_roles));
         let check = SchemaCheck::of(system);
-        check.run(&kinds, Extent::Everything).await?;
+        check.run(system, &kinds, Extent::Everything).await?;
         let journal = Journal::of(system);
         let store = &*journal.connect().await?.store;
         schema::unregistered(store, &kinds).await

@@ -19,6 +19,7 @@ use crate::dispatch::task;
 use crate::grain::activity::is_active_anywhere;
 use crate::grain::service::Service;
 use crate::persistence::data::dropped::{Activations, StoredFields, dropped_fields};
+use crate::persistence::data::schema::RunningSchema;
 use crate::persistence::data::schema::removal::DeclaredFields;
 use crate::persistence::data::{DataError, KindTypes, StoredEntity, StoredKind};
 use crate::persistence::format::Envelope;
@@ -105,6 +106,8 @@ pub(crate) struct Pass<'a> {
     expected: DeclaredFields,
     marker: Option<KindId>,
     pub(crate) report: Report,
+    /// An earlier batch of the command, which had another `Pass`, has skipped a grain.
+    pub(crate) follows_failure: bool,
 }
 
 impl<'a> Pass<'a> {
@@ -136,6 +139,7 @@ impl<'a> Pass<'a> {
             expected,
             marker: marker(&*kind.types),
             report: Report::default(),
+            follows_failure: false,
         })
     }
 
@@ -191,10 +195,31 @@ impl<'a> Pass<'a> {
             }
             self.report.grains += 1;
         }
+        if page.next.is_none() {
+            self.finish().await?;
+        }
         Ok(page.next.map(|key| Cursor {
             key,
             entry: Bytes::new(),
         }))
+    }
+
+    pub(crate) fn has_skipped_a_grain(&self) -> bool {
+        self.follows_failure || self.report.failures > 0
+    }
+
+    /// Records a migration that has left no value behind, so that the next release may drop a field.
+    async fn finish(&self) -> Result<(), DataError> {
+        if !matches!(self.command, Command::Migrate) || self.has_skipped_a_grain() {
+            return Ok(());
+        }
+        // A host with older code keeps the new fields, but does not update them.
+        let own = self.kind.schema_fingerprint().map(RunningSchema::Known);
+        let hosts = super::hosts::others(&self.kind.system, self.kind.types.name()).await?;
+        if hosts.into_iter().all(|host| Some(host) == own) {
+            self.kind.record_migration().await?;
+        }
+        Ok(())
     }
 
     /// Fails an erasure while a host may run code that has the fields.

@@ -77,7 +77,7 @@ type OwnerProtocol<T> = <<T as Task>::Owner as Actor>::Protocol;
 ///
 /// ```
 /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
-/// # #[grain(key = u64, durable)] #[derive(Default)] struct Order(Option<String>);
+/// # #[grain(key = u64, name = "Order", durable)] #[derive(Default)] struct Order(Option<String>);
 /// # #[handlers] impl Order { #[handler] pub fn paid(&mut self, id: String) { self.0 = Some(id) } }
 /// use akt::grain::{Finished, Task, TaskContext};
 ///

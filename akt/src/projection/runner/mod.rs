@@ -309,14 +309,6 @@ impl Runner {
         let options = &definition.options;
         // A rebuild from a given time has made its own check.
         let is_incomplete = self.record.control.is_incomplete() || self.misses_events().await?;
-        let lacks_setup = options.root.is_none() && !options.has_setup();
-        if self.seen_build.is_some() && options.is_exactly_once && lacks_setup {
-            tracing::warn!(
-                projection = options.name,
-                "rebuilding a projection that has no setup, so its statements are applied to the \
-                 existing rows again; clear its tables in `setup_sql`"
-            );
-        }
         let system = self.cluster.system().clone();
         let hook = options.guard(|| Ok(options.setup.as_ref().map(|hook| hook(system))));
         let failed = |reason: String| BoxError::from(format!("setup failed: {reason}"));
@@ -327,6 +319,7 @@ impl Runner {
             generation: control.generation(),
             reads_states: options.reads_states,
             needs_backfill: options.reads_states && control.needs_backfill(),
+            lacks_setup: options.lacks_setup(),
             is_incomplete,
             store_id: options.uses_sql.then(|| store_id(&*self.store)),
             pin: control.pin(),

@@ -39,7 +39,7 @@ impl Session {
     }
 }
 
-#[grain(key = u64, durable, idle = "2s")]
+#[grain(key = u64, name = "akt-tests.Basket", durable, idle = "2s")]
 #[derive(Default)]
 struct Basket {
     items: u64,

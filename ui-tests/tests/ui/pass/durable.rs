@@ -2,7 +2,7 @@
 #![no_implicit_prelude]
 #![deny(warnings)]
 
-#[::akt::actor(durable(idempotency_window = 1))]
+#[::akt::actor(name = "Slot", durable(idempotency_window = 1))]
 pub struct Slot<T: ::akt::wire::Schema> {
     pub value: T,
     pub changed: ::core::option::Option<::std::time::SystemTime>,
@@ -20,7 +20,7 @@ impl<T: ::akt::wire::Schema> Slot<T> {
     }
 }
 
-#[::akt::actor(durable(events = u8, keep_events = 0))]
+#[::akt::actor(name = "Audit", durable(events = u8, keep_events = 0))]
 pub struct Audit;
 
 #[::akt::handlers]

@@ -10,6 +10,9 @@ use crate::admin::http::lookup::{cursor_bytes, find_kind};
 use crate::admin::state::Shared;
 use crate::grain::durable::upgrade::{Command, Cursor, Pass};
 
+/// Ends the cursors that follow a skipped grain, since the node keeps nothing between batches.
+const SKIPPED: &str = "-skipped";
+
 type Body = Result<Json<Request>, JsonRejection>;
 
 #[derive(Deserialize)]
@@ -37,16 +40,20 @@ pub(super) async fn erase_dropped(state: Shared, body: Body) -> Reply {
 
 async fn run_batch(state: Shared, request: Request, command: Command) -> Reply {
     let kind = find_kind(&state, &request.kind)?;
-    let (key, entry) = request
-        .cursor
-        .split_once('-')
-        .unwrap_or((&request.cursor, ""));
+    let position = request.cursor.trim_end_matches(SKIPPED);
+    let (key, entry) = position.split_once('-').unwrap_or((position, ""));
     let cursor = Cursor {
         key: cursor_bytes(key)?,
         entry: cursor_bytes(entry)?,
     };
     let mut pass = Pass::new(&kind, command)?;
+    pass.follows_failure = request.cursor.ends_with(SKIPPED);
     let next = Box::pin(pass.run_batch(cursor)).await?;
+    let suffix = if pass.has_skipped_a_grain() {
+        SKIPPED
+    } else {
+        ""
+    };
 
     let report = pass.report;
     let rows = report
@@ -58,6 +65,6 @@ async fn run_batch(state: Shared, request: Request, command: Command) -> Reply {
         "grains": report.grains,
         "failures": report.failures,
         "first_failure": report.first_failure,
-        "next": next.map(|it| format!("{}-{}", hex::encode(&it.key), hex::encode(&it.entry))),
+        "next": next.map(|it| format!("{}-{}{suffix}", hex::encode(&it.key), hex::encode(&it.entry))),
     })))
 }

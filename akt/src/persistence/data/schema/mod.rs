@@ -12,8 +12,10 @@
 mod added;
 mod calls;
 mod entries;
+mod migration;
 mod names;
 mod orphans;
+pub(crate) mod programs;
 mod record;
 pub(crate) mod removal;
 mod tasks;
@@ -22,6 +24,7 @@ mod values;
 use bytes::Bytes;
 
 use self::added::AddedFields;
+use self::programs::{Category, Program};
 use self::record::SchemaRecord;
 pub(crate) use self::tasks::TaskType;
 pub(crate) use self::values::{Embedded, Finding, ValueCheck};
@@ -30,10 +33,10 @@ use crate::actor::{ActorPath, StoreError, StoreErrorKind};
 use crate::base::limits::STORE_PAGE;
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
-use crate::persistence::Store;
 use crate::persistence::format::{SCHEMA_KIND, rejected};
 use crate::persistence::journal::{bounded, inspectable, unavailable};
-use crate::persistence::store::{EntityId, ListedEntity, Snapshot, Write, WriteOutcome};
+use crate::persistence::store::{EntityId, ListedEntity, RecordId, Snapshot, Write, WriteOutcome};
+use crate::persistence::{Store, identity};
 use crate::wire::UNKNOWN_KEY_FIELDS;
 
 /// How many grains of a kind are checked even after the deadline.
@@ -102,8 +105,41 @@ fn record_id(kind: &str) -> EntityId {
 
 /// An unreadable record counts as missing, so the next start replaces it.
 async fn recorded(store: &dyn Store, kind: &str) -> Result<Option<SchemaRecord>, StoreError> {
-    let row = read(inspectable(store)?.read(&record_id(kind))).await?;
-    Ok(row.and_then(|row| SchemaRecord::decode(&row.snapshot.state?)))
+    let stored = stored_record(store, kind).await?;
+    Ok(stored.as_deref().and_then(SchemaRecord::decode))
+}
+
+async fn stored_record(store: &dyn Store, key: &str) -> Result<Option<Bytes>, StoreError> {
+    let row = read(inspectable(store)?.read(&record_id(key))).await?;
+    Ok(row.and_then(|row| row.snapshot.state))
+}
+
+/// Fences the other writers of a record, and returns the write that replaces it.
+async fn begin_write(
+    store: &dyn Store,
+    key: &str,
+    replace: impl FnOnce(Option<Bytes>) -> Result<Bytes, StoreError>,
+) -> Result<Write, StoreError> {
+    let id = record_id(key);
+    let row = bounded(store.activate(vec![id.clone()])).await?.pop();
+    let row = row.unwrap_or_default();
+    let mut write = Write::new(id, row.epoch, row.sequence);
+    let state = Some(replace(row.snapshot.state)?);
+    write.snapshot = Some(Snapshot { state, event: 0 });
+    Ok(write)
+}
+
+/// Returns `true` if a grain of the kind has a state, events or a waiting call.
+async fn has_data(store: &dyn Store, kind: &str) -> Result<bool, StoreError> {
+    if !first_keys(store, kind).await?.is_empty() {
+        return Ok(true);
+    }
+    let first_call = RecordId {
+        entity: EntityId::new(kind, Bytes::new()),
+        name: Bytes::new(),
+    };
+    let calls = read(inspectable(store)?.scheduled(&first_call, 1)).await?;
+    Ok(!calls.is_empty())
 }
 
 /// Returns the keys of the first grains that have data.
@@ -147,6 +183,14 @@ impl StoredKind {
         let kind = self.types.name();
         let current = SchemaRecord::of(self);
         let earlier = recorded(self.store().await?, kind).await?;
+        if let Some(conflict) = earlier.as_ref().and_then(|it| it.key_conflict(&current))
+            && has_data(self.store().await?, kind).await?
+        {
+            return Err(mismatch(
+                kind,
+                &format!("{conflict}; keep the key as it was, or use a new `name`"),
+            ));
+        }
         // Without a record, nothing shows that the program has changed.
         let mut change = earlier.as_ref().and_then(|it| it.change_to(&current));
         let reads_all = matches!(extent, Extent::Everything);
@@ -156,6 +200,10 @@ impl StoredKind {
         if let (Some(earlier), Some(change)) = (&earlier, &mut change) {
             // The hosts are read first, since one could write a value and stop during the scan.
             earlier.compare_releases(&current, &other_hosts.await?, change);
+            // An event-sourced grain replays its history if its snapshot lacks a field.
+            if !self.types.options().has_events {
+                change.renames.extend(earlier.unmigrated_pairs(&current));
+            }
         }
         let suspects_all = change.is_none();
         let change = change.unwrap_or_default();
@@ -191,10 +239,7 @@ impl StoredKind {
         let Some(problem) = problem else {
             return self.check_removals(earlier.as_ref(), extent).await;
         };
-        let detail = format!(
-            "`{kind}` does not match its stored data: {problem} (to start anyway, set AKT_ACCEPT_SCHEMA={kind})"
-        );
-        Err(StoreError::new(StoreErrorKind::Config, detail))
+        Err(mismatch(kind, &problem))
     }
 
     async fn key_problem(
@@ -310,6 +355,11 @@ impl StoredKind {
     }
 }
 
+fn mismatch(kind: &str, problem: &str) -> StoreError {
+    let problem = format!("`{kind}` does not match its stored data: {problem}");
+    identity::refusal(kind, problem, "to start anyway")
+}
+
 async fn check_grain(
     check: &ValueCheck,
     entity: &StoredEntity,
@@ -331,25 +381,31 @@ async fn check_grain(
     Ok(problem)
 }
 
-/// Records the schemas that the store does not know yet, in one commit.
-pub(crate) async fn save(store: &dyn Store, kinds: &[StoredKind]) -> Result<(), StoreError> {
+/// Records the program, and those of its schemas that the store does not know yet, in one commit.
+pub(crate) async fn save(
+    store: &dyn Store,
+    program: &Program,
+    kinds: &[StoredKind],
+) -> Result<(), StoreError> {
     let mut writes = Vec::new();
     for kind in kinds {
         if !kind.needs_record(store).await? {
             continue;
         }
-        let id = record_id(kind.types.name());
-        let row = bounded(store.activate(vec![id.clone()])).await?.pop();
-        let row = row.unwrap_or_default();
-        let mut record = SchemaRecord::of(kind);
-        if let Some(earlier) = row.snapshot.state.as_deref().and_then(SchemaRecord::decode) {
-            record.inherit(earlier);
-        }
-        let mut write = Write::new(id, row.epoch, row.sequence);
-        let state = Some(record.encode()?);
-        write.snapshot = Some(Snapshot { state, event: 0 });
-        writes.push(write);
+        let write = begin_write(store, kind.types.name(), |stored| {
+            let mut record = SchemaRecord::of(kind);
+            if let Some(earlier) = stored.as_deref().and_then(SchemaRecord::decode) {
+                record.inherit(earlier);
+            }
+            record.encode()
+        });
+        writes.push(write.await?);
     }
+    writes.extend(program.write(store, Category::Kinds).await?);
+    commit(store, writes).await
+}
+
+async fn commit(store: &dyn Store, writes: Vec<Write>) -> Result<(), StoreError> {
     if writes.is_empty() {
         return Ok(());
     }

@@ -67,6 +67,8 @@ pub(super) enum Evidence {
     FormerName,
     /// The type of the old field is gone, and may have been renamed together with it.
     OtherOwner,
+    /// The last release had both, and may have computed the new one from the old one.
+    Unmigrated,
 }
 
 /// One owner has lost a field without a declaration, and another has gained one with the same name.
@@ -184,6 +186,13 @@ impl FieldNames {
         fields
             .map(|it| format!("{}::{}", it.owner, it.name))
             .collect()
+    }
+
+    /// Returns `true` if the field `Owner::name` is declared as renamed or as dropped.
+    pub(super) fn has_former_name(&self, path: &str) -> bool {
+        let (owner, name) = path.rsplit_once("::").unwrap_or_default();
+        let mut fields = self.fields().into_iter();
+        fields.any(|it| it.owner == owner && it.former.contains(&name))
     }
 
     fn fields(&self) -> Vec<Field<'_>> {

@@ -6,12 +6,13 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::RunningSchema;
+use super::migration::Migration;
 use super::names::{Evidence, FieldNames, PossibleRename, owner_name};
 use super::removal::DeclaredFields;
 use crate::actor::StoreError;
 use crate::persistence::data::StoredKind;
 use crate::persistence::format;
-use crate::wire::{Arguments, WireType, stable_id};
+use crate::wire::{Arguments, KeyLabel, WireType, key_conflict, stable_id};
 
 /// How many schemas a record remembers. An older one is checked like a new one.
 const HISTORY: usize = 64;
@@ -19,7 +20,7 @@ const HISTORY: usize = 64;
 /// How many schemas a record remembers with their fields. A host with an older one counts as the newest.
 const RELEASES: usize = 8;
 
-/// A record of version 0.1.3 has only the first three, and one of 0.1.4 the first five.
+/// A record of version 0.1.3 has only the first three, one of 0.1.4 the first five, and one of 0.1.5 the first seven.
 static FIELDS: Arguments = Arguments::new(&[
     "key",
     "fields",
@@ -28,6 +29,8 @@ static FIELDS: Arguments = Arguments::new(&[
     "all_accepted",
     "last_started",
     "releases",
+    "key_shapes",
+    "migration",
 ]);
 
 /// The state of a kind's entity in [`SCHEMA_KIND`](format::SCHEMA_KIND).
@@ -45,6 +48,9 @@ pub(super) struct SchemaRecord {
     /// The latest schemas, beginning with the one that has started last. Their order follows a rollback.
     /// It is empty in a record of version 0.1.4 or earlier.
     releases: Vec<Release>,
+    /// The shapes of the latest keys, in the same order. It is empty in a record of version 0.1.
+    key_shapes: Vec<Vec<KeyLabel>>,
+    pub(super) migration: Migration,
 }
 
 /// One of the schemas in [`SchemaRecord::all`].
@@ -151,8 +157,12 @@ impl SchemaRecord {
         }
         numbers.extend(fields.0.iter().map(|names| stable_id(names)));
         let all = Types::new(&key, fields, &numbers);
-        let last_started = Some(DeclaredFields::of(kind).is_required);
+        let declared = DeclaredFields::of(kind).is_required;
+        let migration = Migration::complete(declared.keys().cloned().collect());
+        let last_started = Some(declared);
         Self {
+            key_shapes: vec![schema.key_labels],
+            migration,
             key,
             state,
             releases: all.newest().into_iter().collect(),
@@ -170,6 +180,7 @@ impl SchemaRecord {
     pub(super) fn has_started_last(&self, current: &Self) -> bool {
         self.covers(current)
             && self.last_started == current.last_started
+            && self.key_shapes.first() == current.key_shapes.first()
             && self.releases.first().map(|it| it.fingerprint) == current.fingerprint()
     }
 
@@ -178,7 +189,24 @@ impl SchemaRecord {
         self.key == current.key && self.all.has_accepted(&current.all)
     }
 
+    /// Describes how the key of `current` would misread the stored keys, although it has their layout.
+    /// A shape that has run on the store passes, which allows a rollback.
+    pub(super) fn key_conflict(&self, current: &Self) -> Option<String> {
+        let shape = current.key_shapes.first()?;
+        if self.key != current.key || self.key_shapes.contains(shape) {
+            return None;
+        }
+        key_conflict(self.key_shapes.first()?, shape)
+    }
+
     pub(super) fn inherit(&mut self, mut earlier: Self) {
+        self.migration = earlier.migration_after_start_of(self);
+        earlier
+            .key_shapes
+            .retain(|it| !self.key_shapes.contains(it));
+        self.key_shapes.append(&mut earlier.key_shapes);
+        self.key_shapes.truncate(RELEASES);
+
         if earlier.releases.is_empty() {
             earlier.releases.extend(earlier.all.newest());
         }
@@ -291,6 +319,8 @@ impl SchemaRecord {
             all,
             last_started,
             releases,
+            key_shapes,
+            migration,
         } = self;
         let releases = releases.into_iter();
         let releases: Vec<_> = releases.map(|it| (it.fingerprint, it.fields.0)).collect();
@@ -302,12 +332,24 @@ impl SchemaRecord {
             all.accepted,
             last_started,
             Some(releases),
+            Some(key_shapes),
+            Some((migration.complete, migration.stale)),
         );
         format::encode_record(&fields, Some(&FIELDS))
     }
 
     pub(super) fn decode(stored: &[u8]) -> Option<Self> {
-        let (key, fields, accepted, all_fields, all_accepted, last_started, releases): (
+        let (
+            key,
+            fields,
+            accepted,
+            all_fields,
+            all_accepted,
+            last_started,
+            releases,
+            key_shapes,
+            migration,
+        ): (
             _,
             _,
             _,
@@ -315,6 +357,8 @@ impl SchemaRecord {
             Option<_>,
             _,
             Option<Vec<StoredRelease>>,
+            Option<_>,
+            Option<_>,
         ) = format::decode_fields(stored, &FIELDS).ok()?;
         let state = Types {
             fields: FieldNames(fields),
@@ -328,14 +372,32 @@ impl SchemaRecord {
             fingerprint,
             fields: FieldNames(fields),
         };
+        let releases: Vec<_> = releases.into_iter().flatten().map(release).collect();
+        let migration = match migration {
+            Some((complete, stale)) => Migration { complete, stale },
+            None => Migration::complete(common_fields(&state.fields, &releases)),
+        };
         Some(Self {
             key,
             state,
             all,
             last_started,
-            releases: releases.into_iter().flatten().map(release).collect(),
+            releases,
+            key_shapes: key_shapes.unwrap_or_default(),
+            migration,
         })
     }
+}
+
+/// Returns the fields that all releases have had. Version 0.1 recorded no migrations, so this is all that
+/// is known about its values.
+fn common_fields(newest: &FieldNames, releases: &[Release]) -> BTreeSet<String> {
+    let mut common = BTreeSet::from_iter(newest.paths());
+    for release in releases {
+        let paths = BTreeSet::from_iter(release.fields.paths());
+        common.retain(|path| paths.contains(path));
+    }
+    common
 }
 
 /// Adds the handlers' arguments and replies to `fields`, and returns their IDs and fingerprints.

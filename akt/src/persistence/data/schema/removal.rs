@@ -1,8 +1,8 @@
-//! Reports a field that a release drops while the release before it still needs the field.
+//! Refuses a field that a release drops while the release before it still needs the field.
 //!
 //! The previous release needs it if it cannot decode a value without it, or if it has yet to copy it to
 //! another field. akt cannot see such a copy, but a value that lacks a field of that release shows that
-//! the release has never saved it.
+//! the release has never saved it. Where the values do not tell, the record of [migrations](super::migration) does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,10 +10,11 @@ use bytes::Bytes;
 
 use super::names::owner_name;
 use super::record::SchemaRecord;
-use super::{Extent, MIN_CHECKED};
-use crate::actor::{StoreError, StoreErrorKind};
+use super::{Extent, MIN_CHECKED, Scan};
+use crate::actor::StoreError;
 use crate::base::text::Sanitized;
 use crate::persistence::data::{DataError, StoredEntity, StoredKind};
+use crate::persistence::identity;
 use crate::wire::{Member, WireType};
 
 /// The fields of a kind's state, events and tasks, each as `Owner::name`.
@@ -97,12 +98,63 @@ impl DeclaredFields {
 struct Removal {
     /// Those that the running code drops.
     dropped: Vec<String>,
+    /// Those that the running code has too, and that have a default. Each may replace a dropped one.
     kept: Vec<String>,
+    /// One of those, which a rollback may have left outdated.
+    stale: Option<String>,
+}
+
+impl Removal {
+    fn between(earlier: &SchemaRecord, current: &DeclaredFields) -> Self {
+        let newest = if earlier.all.fields.0.is_empty() {
+            earlier.state.fields.paths()
+        } else {
+            earlier.all.fields.paths()
+        };
+        let previous = match &earlier.last_started {
+            Some(fields) => fields.keys().cloned().collect(),
+            None => newest.clone(),
+        };
+        let (dropped, mut kept): (Vec<_>, Vec<_>) = previous
+            .into_iter()
+            .partition(|path| current.dropped.contains(path));
+        // The release that has both fields may have been rolled back.
+        if dropped.iter().any(|path| newest.contains(path)) {
+            kept.extend(newest);
+        }
+        kept.retain(|path| current.is_required.get(path) == Some(&false));
+        let is_stale = |path: &&String| earlier.migration.stale.contains(*path);
+        Self {
+            stale: kept.iter().find(is_stale).cloned(),
+            dropped,
+            kept,
+        }
+    }
+
+    /// Describes a dropped field without which the previous release cannot read a value.
+    fn required_field(&self, kind: &str, earlier: &SchemaRecord) -> Option<String> {
+        let Some(is_required) = &earlier.last_started else {
+            tracing::warn!(
+                kind,
+                fields = ?self.dropped,
+                "cannot tell whether the previous release has a default for a dropped field; a rollback needs one"
+            );
+            return None;
+        };
+        let mut dropped = self.dropped.iter();
+        let field = dropped.find(|path| is_required.get(*path) == Some(&true))?;
+        Some(format!(
+            "the previous release cannot read a value without `{field}`; \
+             first deploy a release that gives it a `#[default]`"
+        ))
+    }
 }
 
 impl StoredKind {
-    /// Fails a complete check. A starting node only warns, because it reads all values correctly, and
-    /// because the field that a value lacks may have nothing to do with the dropped one.
+    /// Fails if a write would lose a value that was not migrated.
+    ///
+    /// A complete check also fails if the previous release requires a dropped field. A starting node only
+    /// warns of that, because no release misreads such a value: the previous one fails with an error.
     pub(super) async fn check_removals(
         &self,
         earlier: Option<&SchemaRecord>,
@@ -111,64 +163,61 @@ impl StoredKind {
         let Some(earlier) = earlier else {
             return Ok(());
         };
-        let Some(problem) = self.removal_problem(earlier, extent).await? else {
-            return Ok(());
-        };
         let kind = self.types.name();
-        if matches!(extent, Extent::Changes { .. }) {
-            tracing::warn!(kind, problem = %Sanitized(&problem), "a field is dropped too early, and each write removes it");
+        let removal = Removal::between(earlier, &DeclaredFields::of(self));
+        if removal.dropped.is_empty() {
             return Ok(());
         }
-        let detail = format!(
-            "`{kind}` drops a field too early: {problem} (to pass anyway, set AKT_ACCEPT_SCHEMA={kind})"
-        );
-        Err(StoreError::new(StoreErrorKind::Config, detail))
-    }
-
-    async fn removal_problem(
-        &self,
-        earlier: &SchemaRecord,
-        extent: Extent,
-    ) -> Result<Option<String>, StoreError> {
-        let current = DeclaredFields::of(self);
-        let previous = match &earlier.last_started {
-            Some(fields) => fields.keys().cloned().collect(),
-            None if earlier.all.fields.0.is_empty() => earlier.state.fields.paths(),
-            None => earlier.all.fields.paths(),
-        };
-        let (dropped, kept) = previous
-            .into_iter()
-            .partition(|path| current.dropped.contains(path));
-        let removal = Removal { dropped, kept };
-
-        for field in &removal.dropped {
-            match &earlier.last_started {
-                Some(is_required) if is_required.get(field) == Some(&true) => {
-                    return Ok(Some(format!(
-                        "the previous release cannot read a value without `{field}`; \
-                         first deploy a release that gives it a `#[default]`"
-                    )));
+        let mut problem = self.migration_problem(earlier, &removal, extent).await?;
+        if problem.is_none() {
+            let required = removal.required_field(kind, earlier);
+            match (required, extent) {
+                (Some(required), Extent::Changes { .. }) => {
+                    tracing::warn!(kind, problem = %Sanitized(&required), "a field is dropped too early, and each write removes it");
                 }
-                Some(_) => {}
-                None => tracing::warn!(
-                    kind = self.types.name(),
-                    field,
-                    "cannot tell whether the previous release has a default for a dropped field; a rollback needs one"
-                ),
+                (required, _) => problem = required,
             }
         }
-        // An event-sourced grain replays its history if its snapshot lacks a field.
-        if removal.dropped.is_empty() || self.types.options().has_events {
-            return Ok(None);
-        }
-        self.find_unmigrated(&removal, extent).await
+        problem.map_or(Ok(()), |problem| {
+            let problem = format!("`{kind}` drops a field too early: {problem}");
+            Err(identity::refusal(
+                kind,
+                problem,
+                "to give the field up anyway",
+            ))
+        })
     }
 
-    async fn find_unmigrated(
+    async fn migration_problem(
         &self,
+        earlier: &SchemaRecord,
         removal: &Removal,
         extent: Extent,
     ) -> Result<Option<String>, StoreError> {
+        // An event-sourced grain replays its history if its snapshot lacks a field.
+        if self.types.options().has_events || removal.kept.is_empty() {
+            return Ok(None);
+        }
+        Ok(match self.find_unmigrated(removal, extent).await? {
+            Scan::Found(problem) => Some(problem),
+            Scan::Complete => None,
+            // A rollback to this release must not depend on the size of the store.
+            Scan::Partial if earlier.covers(&SchemaRecord::of(self)) => None,
+            Scan::Partial => {
+                let mut kept = removal.kept.iter();
+                let added = kept.find(|path| !earlier.migration.complete.contains(*path));
+                added.map(|added| {
+                    format!(
+                        "the grains were not migrated since `{added}` was added, and a start cannot read \
+                         them all; run `akt data migrate` on the previous release"
+                    )
+                })
+            }
+        })
+    }
+
+    async fn find_unmigrated(&self, removal: &Removal, extent: Extent) -> Result<Scan, StoreError> {
+        let mut scan = Scan::Complete;
         let mut checked = 0;
         let mut next = Some(Bytes::new());
         while let Some(from) = next {
@@ -177,21 +226,24 @@ impl StoredKind {
             next = page.next;
             for row in page.items {
                 if extent.is_late() && checked >= MIN_CHECKED {
-                    return Ok(None);
+                    return Ok(Scan::Partial);
                 }
                 checked += 1;
                 match removal
                     .unmigrated_value(&self.entity(row.key), extent)
                     .await
                 {
-                    Ok(Some(problem)) => return Ok(Some(problem)),
+                    Ok(Some(problem)) => return Ok(Scan::Found(problem)),
                     Err(DataError::Store(error)) if error.is_transient() => return Err(error),
                     // The check of the values has judged those that do not decode.
                     Ok(None) | Err(_) => {}
                 }
+                if row.has_records && extent.is_late() {
+                    scan = Scan::Partial;
+                }
             }
         }
-        Ok(None)
+        Ok(scan)
     }
 }
 
@@ -205,12 +257,19 @@ impl Removal {
         while let Some(from) = next {
             let page = entity.read_dropped(&from).await?;
             for value in page.values() {
-                if let Some(old) = first_among(&value.dropped, &self.dropped)
-                    && let Some(new) = first_among(&value.missing, &self.kept)
-                {
+                let Some(old) = first_among(&value.dropped, &self.dropped) else {
+                    continue;
+                };
+                let path = entity.path();
+                if let Some(new) = first_among(&value.missing, &self.kept) {
                     return Ok(Some(format!(
-                        "{} has `{old}`, but not yet `{new}`; run `akt data migrate` on the previous release",
-                        entity.path()
+                        "{path} has `{old}`, but not yet `{new}`; run `akt data migrate` on a release that has both"
+                    )));
+                }
+                if let Some(new) = &self.stale {
+                    return Ok(Some(format!(
+                        "{path} has `{old}`, and a release without `{new}` has run since the last migration; \
+                         run `akt data migrate` on a release that has both"
                     )));
                 }
             }

@@ -24,6 +24,12 @@ pub(crate) enum Mismatch {
     Undecodable(String),
     #[error("{0}")]
     Renamed(Replaced),
+    #[error(
+        "it has `{}`, but not yet `{}`; run `akt data migrate` on the previous release",
+        .0.old,
+        .0.new
+    )]
+    Unmigrated(Replaced),
     /// An added field takes a default that is wrong.
     #[error("{0}")]
     Defaulted(String),
@@ -112,7 +118,9 @@ impl ValueCheck {
         let mismatch = self.judge(value, failure, &differences);
         Ok(mismatch.map(|mismatch| match mismatch {
             Mismatch::Undecodable(detail) => detail,
-            Mismatch::Renamed(_) | Mismatch::Defaulted(_) => format!("state: {mismatch}"),
+            Mismatch::Renamed(_) | Mismatch::Unmigrated(_) | Mismatch::Defaulted(_) => {
+                format!("state: {mismatch}")
+            }
         }))
     }
 
@@ -180,16 +188,24 @@ impl ValueCheck {
             return is_conclusive.then_some(Mismatch::Undecodable(failure));
         }
         let replaced = differences.replaced();
-        let is_expected = |pair: &&Replaced| self.renames.iter().any(|it| it.fields == **pair);
+        let expected = |pair: &Replaced| self.renames.iter().find(|it| it.fields == *pair);
         // A value that was not written since an earlier rename still has the name from before it.
         let is_suspect = |pair: &&Replaced| {
             let mut renames = self.renames.iter();
             self.suspects_all
-                || renames
-                    .any(|it| it.evidence != Evidence::OtherOwner && it.fields.new == pair.new)
+                || renames.any(|it| {
+                    matches!(it.evidence, Evidence::Undeclared | Evidence::FormerName)
+                        && it.fields.new == pair.new
+                })
         };
-        let found = replaced.iter().find(is_expected);
-        if let Some(found) = found.or_else(|| replaced.iter().find(is_suspect)) {
+        if let Some(found) = replaced.iter().find_map(expected) {
+            let fields = found.fields.clone();
+            return Some(match found.evidence {
+                Evidence::Unmigrated => Mismatch::Unmigrated(fields),
+                _ => Mismatch::Renamed(fields),
+            });
+        }
+        if let Some(found) = replaced.iter().find(is_suspect) {
             return Some(Mismatch::Renamed(found.clone()));
         }
         self.added.problem_in(differences).map(Mismatch::Defaulted)

@@ -60,8 +60,9 @@ async fn check_for_lost_data(
     };
     entity.journal.note_load(&entity.system, row, began).await;
     if stored.sequence == 0 && entity.actor.base().owner().is_none() {
-        Box::pin(entity.journal.check_for_orphan(&entity.id)).await?;
-        entity.journal.check_for_rename(&entity.system, &entity.id);
+        let journal = &entity.journal;
+        Box::pin(journal.check_for_orphan(&entity.system, &entity.id, entity.options.describe))
+            .await?;
     }
     Ok(())
 }

@@ -1,0 +1,157 @@
+//! Records which program registers which kinds and projections.
+//!
+//! A rename looks like a stored name that is missing, beside a new one. So does the first start of a second
+//! program on the store, and a name that was given up earlier. This record tells them apart.
+//!
+//! The names that a node registers form a *group*, which replaces the groups that it overlaps. So a group
+//! follows a program from release to release, even if several programs have the same system name.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+
+use super::{begin_write, commit, stored_record};
+use crate::actor::StoreError;
+use crate::persistence::store::Write;
+use crate::persistence::{Store, format};
+use crate::wire::Arguments;
+
+static FIELDS: Arguments = Arguments::new(&["groups", "retired", "homes"]);
+
+/// Each category has its own record.
+#[derive(Clone, Copy)]
+pub(crate) enum Category {
+    Kinds,
+    Projections,
+}
+
+impl Category {
+    /// The record's key among those of the kinds. It is part of the stored format.
+    fn key(self) -> &'static str {
+        match self {
+            Self::Kinds => "akt.kinds",
+            Self::Projections => "akt.projections",
+        }
+    }
+}
+
+/// What a starting node registers.
+pub(crate) struct Program {
+    /// The name of its actor system.
+    pub(crate) name: String,
+    pub(crate) names: BTreeSet<String>,
+    /// The node may register more names later, so it retires none.
+    pub(crate) is_partial: bool,
+    /// The datacenters to add to [`Programs::homes`].
+    pub(crate) homes: BTreeMap<String, BTreeSet<String>>,
+}
+
+/// It is empty in a store that only version 0.1 has used.
+#[derive(Default, Clone, PartialEq, Eq)]
+pub(crate) struct Programs {
+    /// The system name and the registered names of each group, in order. No name is in two groups.
+    groups: Vec<(String, BTreeSet<String>)>,
+    /// The names that a program has started without.
+    retired: BTreeSet<String>,
+    /// For each kind, the datacenters that use this store, or that were accepted as the home of its grains.
+    homes: BTreeMap<String, BTreeSet<String>>,
+}
+
+impl Programs {
+    /// An unreadable record counts as missing, so the next start replaces it.
+    pub(crate) async fn load(store: &dyn Store, category: Category) -> Result<Self, StoreError> {
+        if store.inspectable().is_none() {
+            return Ok(Self::default());
+        }
+        Ok(Self::decode(stored_record(store, category.key()).await?))
+    }
+
+    fn decode(stored: Option<Bytes>) -> Self {
+        let fields = stored.and_then(|stored| format::decode_fields(&stored, &FIELDS).ok());
+        let (groups, retired, homes) = fields.unwrap_or_default();
+        Self {
+            groups,
+            retired,
+            homes,
+        }
+    }
+
+    /// Returns `true` if the previous release of `program` may have registered `name`, and this one does not.
+    pub(crate) fn is_left_by(&self, program: &Program, name: &str) -> bool {
+        if program.names.contains(name) {
+            return false;
+        }
+        let Some((owner, group)) = self.groups.iter().find(|(_, group)| group.contains(name))
+        else {
+            return !self.retired.contains(name);
+        };
+        let overlaps = |group: &BTreeSet<String>| !group.is_disjoint(&program.names);
+        if self.groups.iter().any(|(_, group)| overlaps(group)) {
+            overlaps(group)
+        } else {
+            *owner == program.name
+        }
+    }
+
+    /// Returns the datacenters that may be the home of a stored grain, or `None` if no start has recorded them.
+    pub(crate) fn homes(&self, kind: &str) -> Option<BTreeSet<String>> {
+        let mut groups = self.groups.iter();
+        let is_recorded =
+            self.retired.contains(kind) || groups.any(|(_, group)| group.contains(kind));
+        is_recorded.then(|| self.homes.get(kind).cloned().unwrap_or_default())
+    }
+
+    fn with(mut self, program: &Program) -> Self {
+        let mut names = program.names.clone();
+        let overlapping = self
+            .groups
+            .extract_if(.., |(_, group)| !group.is_disjoint(&program.names));
+        let earlier = overlapping.flat_map(|(_, group)| group);
+        if program.is_partial {
+            names.extend(earlier);
+        } else {
+            self.retired.extend(earlier);
+        }
+        self.retired.retain(|name| !names.contains(name));
+        self.groups.push((program.name.clone(), names));
+        self.groups.sort();
+
+        for (kind, homes) in &program.homes {
+            let known = self.homes.entry(kind.clone()).or_default();
+            known.extend(homes.iter().cloned());
+        }
+        self
+    }
+}
+
+impl Program {
+    /// Returns the write that records this program, unless the store already has it.
+    pub(super) async fn write(
+        &self,
+        store: &dyn Store,
+        category: Category,
+    ) -> Result<Option<Write>, StoreError> {
+        let stored = Programs::load(store, category).await?;
+        if self.names.is_empty() || stored.clone().with(self) == stored {
+            return Ok(None);
+        }
+        let write = begin_write(store, category.key(), |stored| {
+            let programs = Programs::decode(stored).with(self);
+            let fields = (programs.groups, programs.retired, programs.homes);
+            format::encode_record(&fields, Some(&FIELDS))
+        });
+        write.await.map(Some)
+    }
+
+    /// Records this program. A conflict with another node is a transient error.
+    pub(crate) async fn save(
+        &self,
+        store: &dyn Store,
+        category: Category,
+    ) -> Result<(), StoreError> {
+        if store.inspectable().is_none() {
+            return Ok(());
+        }
+        commit(store, Vec::from_iter(self.write(store, category).await?)).await
+    }
+}
