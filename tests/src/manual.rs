@@ -65,6 +65,9 @@ mod testing {}
 #[doc = include_str!("../../docs/observability.md")]
 mod observability {}
 
+#[doc = include_str!("../../docs/secrets.md")]
+mod secrets {}
+
 #[doc = include_str!("../../docs/operations.md")]
 mod operations {}
 

@@ -18,3 +18,20 @@ pub(crate) struct SerdeOption {
     /// The type that `from`, `try_from` or `into` names, unless it borrows.
     pub(crate) proxy: Option<Type>,
 }
+
+/// The keys of the facts that the type derives serde's traits.
+pub(crate) const DERIVES_SERIALIZE: &str = "akt.derive.serialize";
+pub(crate) const DERIVES_DESERIALIZE: &str = "akt.derive.deserialize";
+/// The value of those facts if only an attribute suggests the derive, which stands above `#[message]`.
+pub(crate) const PRESUMED: &str = "presumed";
+/// The key of `#[message(serde = false)]`.
+pub(crate) const OPT_OUT: &str = "akt.ignore";
+
+/// How a field's attributes keep it out of what serde writes.
+#[derive(Clone, Copy)]
+pub(crate) struct SerdeOmission {
+    /// It has `skip_serializing`, even under `cfg_attr`, so it is hidden like a field with `#[redact]`.
+    pub(crate) is_secret: bool,
+    /// It has `skip` or `skip_serializing` in every configuration, so no response contains it.
+    pub(crate) is_never_served: bool,
+}

@@ -258,7 +258,7 @@ pub(crate) fn conditional(
 }
 
 /// The helper attributes for message arguments.
-pub(crate) const OF_ARGUMENTS: [&str; 3] = ["default", "redact", "rename_from"];
+pub(crate) const OF_ARGUMENTS: [&str; 4] = ["default", "redact", "rename_from", "traced"];
 
 /// The built-in and helper attributes allowed on an argument.
 const ON_ARGUMENTS: &[&str] = &[
@@ -266,6 +266,7 @@ const ON_ARGUMENTS: &[&str] = &[
     "default",
     "redact",
     "rename_from",
+    "traced",
     "cfg",
     "cfg_attr",
     "allow",

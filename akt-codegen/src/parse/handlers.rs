@@ -430,9 +430,12 @@ fn unknown_helpers(raw: &RawMethod, diagnostics: &mut Diagnostics) {
         for attribute in attributes {
             let name = attribute.path().to_token_stream().to_string();
             if !fits_argument(&name) {
-                let guess = guess(&name, &["ctx", "default", "redact", "rename_from"]);
+                let guess = guess(
+                    &name,
+                    &["ctx", "default", "redact", "rename_from", "traced"],
+                );
                 let message = format!("unknown helper attribute `#[{name}]` on an argument{guess}");
-                let help = "use `#[default(…)]`, `#[rename_from]`, `#[redact]`, or `#[ctx]` for an alias of `Ctx`";
+                let help = "use `#[default(…)]`, `#[rename_from]`, `#[redact]`, `#[traced]`, or `#[ctx]` for an alias of `Ctx`";
                 diagnostics.report(&Code::UNKNOWN_HELPER, attribute, message, help);
             }
         }

@@ -105,6 +105,7 @@ fn parameter(
             .and_then(|attribute| earlier_names(&attribute.meta))
             .unwrap_or_default(),
         redacted: named("redact").is_some(),
+        is_traced: named("traced").is_some(),
         ty,
     }
 }

@@ -6,7 +6,9 @@ use syn::ext::IdentExt;
 use syn::{Attribute, Data, DeriveInput, Fields, LitStr, Meta};
 
 use crate::model::item::ForwardedAttrs;
-use crate::model::serde::SerdeOption;
+use crate::model::serde::{
+    DERIVES_DESERIALIZE, DERIVES_SERIALIZE, OPT_OUT, PRESUMED, SerdeOmission, SerdeOption,
+};
 use crate::parse::args::split_at_commas;
 
 /// The options whose value is the type through which serde converts the message.
@@ -39,13 +41,32 @@ pub(super) fn options(item: &TokenStream, is_ignored: bool) -> Vec<SerdeOption> 
     let is_own = |option: &SerdeOption| option.key.starts_with("akt.");
     let sees_derive = found.iter().any(|it| it.key.starts_with("akt.derive."));
     if !sees_derive && !found.iter().all(is_own) {
-        found.push(container.option("akt.derive.serialize", ""));
-        found.push(container.option("akt.derive.deserialize", ""));
+        found.push(container.option(DERIVES_SERIALIZE, PRESUMED));
+        found.push(container.option(DERIVES_DESERIALIZE, PRESUMED));
     }
     if is_ignored {
-        found.push(container.option("akt.ignore", ""));
+        found.push(container.option(OPT_OUT, ""));
     }
     found
+}
+
+/// Reads the attributes of a field, and of the type that has it.
+pub(super) fn omission(field: &[Attribute], container: &[Attribute]) -> SerdeOmission {
+    let read = |attributes| {
+        let mut found = Vec::new();
+        Place::default().read(attributes, &mut found);
+        found
+    };
+    let options = read(field);
+    let always_skips = |option: &SerdeOption| {
+        matches!(&*option.key, "skip" | "skip_serializing") && option.conditions.is_empty()
+    };
+    // serde then writes another type, and ignores the attributes of these fields.
+    let has_proxy = || read(container).iter().any(|option| option.key == "into");
+    SerdeOmission {
+        is_secret: options.iter().any(|it| it.key == "skip_serializing"),
+        is_never_served: options.iter().any(always_skips) && !has_proxy(),
+    }
 }
 
 /// The container, a variant or a field.
@@ -99,6 +120,9 @@ impl Place {
     }
 
     fn read_meta(&self, meta: &Meta, found: &mut Vec<SerdeOption>) {
+        if meta.path().is_ident("redact") {
+            found.push(self.option("akt.redact", ""));
+        }
         let Meta::List(list) = meta else { return };
         let mut parts = split_at_commas(list.tokens.clone()).into_iter();
         if list.path.is_ident("cfg_attr") {
@@ -111,8 +135,8 @@ impl Place {
         } else if list.path.is_ident("derive") {
             for last in parts.filter_map(|path| path.into_iter().last()) {
                 match last.to_string().as_str() {
-                    "Serialize" => found.push(self.option("akt.derive.serialize", "")),
-                    "Deserialize" => found.push(self.option("akt.derive.deserialize", "")),
+                    "Serialize" => found.push(self.option(DERIVES_SERIALIZE, "")),
+                    "Deserialize" => found.push(self.option(DERIVES_DESERIALIZE, "")),
                     _ => {}
                 }
             }

@@ -81,8 +81,8 @@ fn is_unconditional(parameter: &Parameter, diagnostics: &mut Diagnostics) {
     }
 }
 
-/// Checks that `#[default(…)]`, `#[redact]` and `#[rename_from]` are well formed and on a message
-/// argument.
+/// Checks that `#[default(…)]`, `#[redact]`, `#[rename_from]` and `#[traced]` are well formed and on a
+/// message argument.
 fn has_its_options(parameter: &Parameter, diagnostics: &mut Diagnostics) {
     for attribute in &parameter.attributes {
         let path = attribute.path();

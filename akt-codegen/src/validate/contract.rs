@@ -27,6 +27,7 @@ pub(crate) fn contract(model: &Contract, diagnostics: &mut Diagnostics) -> Vec<b
         signature(method, MethodKind::Method, diagnostics);
         is_unconditional(method, diagnostics);
         is_not_async(method, diagnostics);
+        traces_nothing(method, diagnostics);
         names_no_actor(method, diagnostics);
         is_only_message(method, diagnostics);
         argument::sent(method, diagnostics);
@@ -100,6 +101,17 @@ fn has_no_body(method: &Method, body: &TokenStream, diagnostics: &mut Diagnostic
     let message = format!("protocol method `{}` cannot have a body", method.ident());
     let help = "replace the body with `;` and implement it in each actor's handler";
     refuse(body, message, help, diagnostics);
+}
+
+fn traces_nothing(method: &Method, diagnostics: &mut Diagnostics) {
+    for argument in method.sent().filter(|argument| argument.is_traced) {
+        let message = format!(
+            "protocol method `{}` cannot use `#[traced]`",
+            method.ident()
+        );
+        let help = "put it on the argument of each actor's handler, whose span records it";
+        refuse(&argument.ident, message, help, diagnostics);
+    }
 }
 
 fn is_unconditional(method: &Method, diagnostics: &mut Diagnostics) {

@@ -110,7 +110,10 @@ impl Api {
     /// server-sent events.
     ///
     /// They are read from the store, so the system must be a node's. The policy and the grain's
-    /// `#[on(call)]` hook see the method `events`. Readers get whole events, including `#[redact]` fields.
+    /// `#[on(call)]` hook see the method `events`.
+    ///
+    /// # Panics
+    /// Panics if the events' JSON would contain a field with `#[redact]`. Give it `#[serde(skip_serializing)]`.
     pub fn events<G: Grain + EventSourced>(mut self) -> Self {
         let operation = events::operation::<G>(&mut self);
         self.add::<G::Key>(G::Protocol::name().text, EVENTS, operation);

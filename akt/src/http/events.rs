@@ -28,7 +28,7 @@ use crate::persistence::EventSourced;
 use crate::projection::Feed;
 use crate::system::ActorSystem;
 use crate::wire::WireType;
-use crate::wire::json::{Field, Fields, Integer, Rendered, Shape};
+use crate::wire::json::{Field, Fields, Integer, Rendered, Shape, served_redacted_field};
 
 /// SQL stores number events with signed integers.
 const LAST_EVENT: u64 = i64::MAX.unsigned_abs();
@@ -38,6 +38,14 @@ pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
     assert!(
         Grains::of(&api.system).is_some() || api.system.is_shutting_down(),
         "`Api::events` reads the store, so it requires the system of a node"
+    );
+    // No handler stands between the store and the client, so nothing else could remove a secret.
+    let redacted = served_redacted_field(WireType::of::<G::Event>());
+    assert!(
+        redacted.is_none(),
+        "`Api::events` would send `{}`, which has `#[redact]`; derive `Serialize` and add \
+         `#[serde(skip_serializing)]` to the field, or stream the events from a handler",
+        redacted.unwrap_or_default()
     );
     let after = Field {
         has_default: true,

@@ -10,7 +10,7 @@ use super::capacity::{self, Upload};
 use super::operation::{KeyUse, decode_input};
 use super::problem::{Class, Problem};
 use super::request::{self, IDEMPOTENCY_KEY};
-use super::response::{Json, not_plain_data};
+use super::response::Json;
 use super::route::Service;
 use super::serde_warnings::RouteShape;
 use crate::actor::Caller;
@@ -99,7 +99,7 @@ fn read_json(request: Request, ty: WireType) -> BoxFuture<'static, Result<Vec<u8
         let _parsed = capacity::reserve_parsed(budget, &body).await?;
         let json = request::parse_body(&parts.headers, &body)?;
         let json = json.ok_or_else(Problem::missing_body)?;
-        let shape = RouteShape::of(ty, Direction::Input).map_err(not_plain_data)?;
+        let shape = RouteShape::of(ty, Direction::Input)?;
         Ok(shape.shapes.parse(&shape.root, json)?)
     })
 }

@@ -4,24 +4,24 @@ use std::convert::Infallible;
 use std::error::Error;
 
 use super::method::{HttpError, HttpMethod, ReadReply, decode};
-use super::operation::{Answer, encode};
+use super::operation::{Answer, encode_with_causes, refuse_exposed_cause};
 use super::problem::Problem;
 use super::response::HandlerError;
 use crate::actor::{AskError, AskFault};
 use crate::wire::inspect::{Composite, describe};
-use crate::wire::{AlignedBuffer, Schema, Wire, WireType};
+use crate::wire::{AlignedBuffer, Causes, Schema, Wire, WireType};
 
 /// Encodes an error for the client, or returns the problem that replaces it.
 pub(super) fn encode_error<E: Schema>(error: &E) -> Result<AlignedBuffer, Problem> {
     match E::failure(error) {
         Some(failure) => Err(AskFault::from(failure).into()),
-        None => without_cause(WireType::of::<E>(), encode(error)?),
+        None => without_cause(WireType::of::<E>(), encode_with_causes(error)?),
     }
 }
 
 /// Logs an error that contains a cause such as an `io::Error`, and keeps only its status.
 pub(super) fn without_cause(ty: WireType, error: AlignedBuffer) -> Result<AlignedBuffer, Problem> {
-    if !error.has_cause {
+    if error.causes == Causes::None {
         return Ok(error);
     }
     let variant = Composite::parse(error.as_slice()).and_then(|error| error.variant);
@@ -31,7 +31,7 @@ pub(super) fn without_cause(ty: WireType, error: AlignedBuffer) -> Result<Aligne
 }
 
 fn internal(error: &impl Wire) -> Problem {
-    match encode(error) {
+    match encode_with_causes(error) {
         Ok(error) => Problem::internal(describe(error.as_slice())),
         Err(problem) => problem,
     }
@@ -72,17 +72,17 @@ causes! {
 /// Reads the reply of a handler that returns `T`, which is an alias of `Result`.
 pub(super) fn read_aliased<T: Schema>(reply: &[u8]) -> Result<Answer, Problem> {
     let Ok(result) = decode::<Result<T, Infallible>>(reply)?;
-    split_result(WireType::of::<T>(), &encode(&result)?)
+    split_result(WireType::of::<T>(), &encode_with_causes(&result)?)
 }
 
 fn split_result(ty: WireType, encoded: &AlignedBuffer) -> Result<Answer, Problem> {
     let result = Composite::result(encoded.as_slice());
     let mut content = AlignedBuffer::new();
     content.extend_from_slice(result.field("0").unwrap_or_default());
+    content.causes = encoded.causes;
     if result.variant == Some("Ok") {
-        return Ok(Answer::Value(content));
+        return refuse_exposed_cause(content).map(Answer::Value);
     }
-    content.has_cause = encoded.has_cause;
     let error = ty.outline().parts.last().copied().unwrap_or(ty);
     without_cause(error, content).map(Answer::Error)
 }

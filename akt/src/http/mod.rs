@@ -35,6 +35,7 @@ mod api;
 mod capacity;
 mod cause;
 mod client;
+mod coded_arguments;
 mod cors;
 mod errors;
 mod events;

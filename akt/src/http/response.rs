@@ -22,7 +22,7 @@ use crate::wire::{AlignedBuffer, Schema, WireType};
 /// of its [`Api`](super::Api), or their defaults in a route outside of one.
 ///
 /// The status of a response is 200, or 204 for `()`. It is 500 if the value has no JSON form, such as an actor
-/// reference.
+/// reference, or if it contains an internal error.
 ///
 /// ```
 /// use akt::http::Json;
@@ -57,8 +57,7 @@ impl Encoded {
         encode: fn(&T) -> Result<AlignedBuffer, Problem>,
     ) -> Result<Self, Problem> {
         // This comes first, because encoding a reference would export its actor.
-        let shape =
-            RouteShape::of(WireType::of::<T>(), Direction::Output).map_err(not_plain_data)?;
+        let shape = RouteShape::of(WireType::of::<T>(), Direction::Output)?;
         let bytes = encode(value)?;
         Ok(Self { shape, bytes })
     }

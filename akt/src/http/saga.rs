@@ -12,6 +12,7 @@ use super::Api;
 use super::handler_error::without_cause;
 use super::operation::{
     Answer, Input, Invocation, KeyUse, Operation, Output, Verbs, decode_input, encode,
+    encode_with_causes,
 };
 use super::problem::{Class, Problem};
 use super::response::HandlerError;
@@ -223,7 +224,7 @@ async fn result<S: Saga>(saga: SagaRef<S>, invocation: Invocation) -> Result<Ans
     match result {
         Ok(output) => encode(&output).map(Answer::Value),
         Err(error) => {
-            let error = encode(&returned_error(error)?)?;
+            let error = encode_with_causes(&returned_error(error)?)?;
             without_cause(WireType::of::<S::Error>(), error).map(Answer::Error)
         }
     }

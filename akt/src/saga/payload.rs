@@ -9,9 +9,10 @@ use super::obstacle::{Difference, Obstacle};
 use crate::actor::StoreError;
 use crate::persistence::format;
 use crate::system::ActorSystem;
+use crate::wire::inspect::{has_redacted_field, with_compared_names};
 use crate::wire::{
-    EncodeError, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter, UnknownFields, Wire,
-    check_input, has_check,
+    EncodeError, NamedError, NamedReader, NamedWriter, Purpose, Schema, SchemaWriter,
+    UnknownFields, Wire, check_input, has_check,
 };
 
 /// A value as its sender encoded it, or the reason why it could not.
@@ -72,6 +73,12 @@ impl Schema for Payload {
 
     fn put(&self, out: &mut NamedWriter<'_>) {
         match &self.0 {
+            Ok(encoded)
+                if matches!(out.purpose(), Purpose::Comparison(_))
+                    && has_redacted_field(encoded) =>
+            {
+                out.raw(&with_compared_names(encoded));
+            }
             Ok(encoded) => out.raw(encoded),
             Err(reason) => out.fail(EncodeError::Failed(reason.as_str().into())),
         }

@@ -48,7 +48,7 @@ impl Desk {
     }
 
     #[handler]
-    pub fn file(&mut self, text: String, #[redact] secret: String) -> u64 {
+    pub fn file(&mut self, #[traced] text: String, secret: String) -> u64 {
         (text.len() + secret.len()) as u64
     }
 
@@ -81,7 +81,14 @@ impl Order {
     }
 
     #[handler]
-    pub async fn pay(&mut self, cents: u64, #[redact] card: String, desk: DeskRef) {
+    pub async fn pay(
+        &mut self,
+        #[traced] cents: u64,
+        #[traced]
+        #[redact]
+        card: String,
+        desk: DeskRef,
+    ) {
         tokio::task::yield_now().await;
         self.total += cents;
         desk.file("receipt".into(), card).tell().unwrap();

@@ -1,5 +1,5 @@
-//! Replaces `#[derive(Debug)]` on a message with `#[redact]` fields. The output is the same, except
-//! while akt formats the value for a span or a log.
+//! Replaces `#[derive(Debug)]` on a message with fields that have `#[redact]` or `skip_serializing`. The
+//! output is the same, except while akt formats the value for a span or a log.
 
 use std::cell::Cell;
 
@@ -16,7 +16,7 @@ use crate::model::message::{Field, Message, Shape};
 /// Removes the derive from `item`, and returns the impl that replaces it. Returns `None` if no field
 /// is redacted, or if there is no derive that can be reproduced.
 pub(crate) fn replace_derive(item: &mut TokenStream, model: &Message) -> Option<TokenStream> {
-    if !model.has_redacted_field() || has_associated_type(model) {
+    if !model.has_hidden_field() || has_associated_type(model) {
         return None;
     }
     let mut input = syn::parse2::<DeriveInput>(item.clone()).ok()?;
@@ -111,7 +111,7 @@ fn arm(model: &Message, path: &TokenStream, name: &str, fields: &[Field]) -> Tok
         } = field;
         let binding = format_ident!("__field{}", index);
         let label = (!is_tuple).then(|| quote!(#name,));
-        let value = if field.is_redacted {
+        let value = if field.is_hidden() {
             quote!(&#akt::RedactedField(#binding))
         } else {
             quote!(#binding)

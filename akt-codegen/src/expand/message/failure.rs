@@ -38,7 +38,7 @@ pub(super) fn items(model: &Message) -> Option<TokenStream> {
     })
 }
 
-/// Generates the statement of `put` that keeps such a variant from HTTP clients, wherever it is in an error.
+/// Generates the statement of `put` that keeps such a variant from HTTP clients, wherever it is in a response.
 pub(super) fn marked(model: &Message) -> Option<TokenStream> {
     let akt = &model.akt;
     items(model)?;

@@ -5,6 +5,7 @@ use proc_macro2::{Ident, Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::{GenericArgument, Generics, PathArguments, Type, TypeParam, WherePredicate, parse_quote};
 
+use super::serde;
 use crate::expand::{codec, generics};
 use crate::model::message::Message;
 use crate::syntax::mentions;
@@ -47,7 +48,7 @@ pub(crate) fn described(model: &Message) -> Generics {
         quote!(#serializable #shared)
     };
     let mut described = generics::bounded_each(&model.generics, bounds);
-    for bound in codec_bounds(model) {
+    for bound in codec_bounds(model).into_iter().chain(serde::bounds(model)) {
         described.make_where_clause().predicates.push(bound);
     }
     // Composite keys, such as `(T, u8)`, need a `where` clause.

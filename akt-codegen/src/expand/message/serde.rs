@@ -1,16 +1,59 @@
-//! Allows `T: DeserializeOwned` on a generic message that derives `Deserialize`.
-//!
-//! serde adds its own `T: Deserialize<'de>` bound, and the two are ambiguous. This module
-//! suppresses it with `#[serde(bound(deserialize = ""))]` on the affected fields.
+//! The serde bounds of a generic message.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::ToTokens;
-use syn::{Attribute, Data, DeriveInput, Field, Type, TypeParam, WherePredicate, parse_quote};
+use syn::{
+    Attribute, Data, DeriveInput, Field, Path, Type, TypeParam, WherePredicate, parse_quote,
+};
 
 use crate::model::message::Message;
+use crate::model::serde::{DERIVES_DESERIALIZE, DERIVES_SERIALIZE, OPT_OUT, PRESUMED, SerdeOption};
 use crate::syntax::mentions;
 
-/// Returns the item with the serde attributes added.
+/// The options that change neither the JSON nor which values are accepted.
+const INERT: [&str; 5] = ["akt", "borrow", "bound", "crate", "expecting"];
+
+/// Returns the bounds with which a generic message that has serde attributes is a wire type only where it
+/// has its derived impls. Its `Schema` impl can then find them, so HTTP never ignores the attributes.
+pub(super) fn bounds(model: &Message) -> Vec<WherePredicate> {
+    let has_effect = |it: &SerdeOption| !INERT.contains(&it.key.split('.').next().unwrap_or(""));
+    let is_needed = model.generics.type_params().next().is_some()
+        && model.serde.iter().any(has_effect)
+        && model.serde_option(OPT_OUT).is_none()
+        && model.serde_option("remote").is_none();
+    if !is_needed {
+        return Vec::new();
+    }
+
+    // A derive above `#[message]` is certain only if an attribute asks for that direction.
+    let derives = |key: &str, one_way: &str| {
+        let is_asked = |it: &SerdeOption| it.key == one_way && it.conditions.is_empty();
+        model.serde_option(key).is_some_and(|derive| {
+            let is_seen = derive.value != PRESUMED && derive.conditions.is_empty();
+            is_seen || model.serde.iter().any(is_asked)
+        })
+    };
+    // akt's own dependency on serde is optional, so this names the one that the derives use.
+    let renamed = model.serde_option("crate");
+    let renamed = renamed.and_then(|option| syn::parse_str::<Path>(&option.value).ok());
+    let serde = renamed.unwrap_or_else(|| parse_quote!(::serde));
+    let ident = &model.ident;
+    let (_, arguments, _) = model.generics.split_for_impl();
+
+    let mut bounds = Vec::new();
+    if derives(DERIVES_SERIALIZE, "skip_serializing") {
+        bounds.push(parse_quote!(#ident #arguments: #serde::Serialize));
+    }
+    if derives(DERIVES_DESERIALIZE, "skip_deserializing") {
+        bounds.push(parse_quote!(#ident #arguments: #serde::de::DeserializeOwned));
+    }
+    bounds
+}
+
+/// Allows `T: DeserializeOwned` on a message that derives `Deserialize`.
+///
+/// serde adds its own `T: Deserialize<'de>` bound, and the two are ambiguous. The returned item
+/// suppresses it with `#[serde(bound(deserialize = ""))]` on the affected fields.
 pub(crate) fn item(item: TokenStream, model: &Message) -> TokenStream {
     let parameters = model.generics.type_params();
     let (owned, others): (Vec<&TypeParam>, Vec<&TypeParam>) =

@@ -99,7 +99,7 @@ impl Caller {
         Self(Some(Arc::new(credentials)))
     }
 
-    #[cfg(feature = "remote")]
+    #[cfg(any(feature = "remote", feature = "persistence"))]
     pub(crate) fn credentials(&self) -> Option<&Credentials> {
         self.0.as_deref()
     }

@@ -31,7 +31,7 @@ pub(crate) trait AnyMessage: Any + Send {
     #[cfg(feature = "cluster")]
     fn is_ask(&self) -> bool;
 
-    fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
+    fn show_traced(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
 
     fn take_context(&mut self) -> Option<Box<MessageContext>>;
 
@@ -163,8 +163,8 @@ impl<P: WireProtocol + Send> AnyMessage for Option<P> {
         peek(self).is_ask()
     }
 
-    fn show(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        peek(self).show(f)
+    fn show_traced(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        peek(self).show_traced(f)
     }
 
     fn take_context(&mut self) -> Option<Box<MessageContext>> {
@@ -286,9 +286,9 @@ impl dyn AnyMessage {
     }
 }
 
-/// Formats the arguments.
+/// Formats the arguments that a span records.
 impl fmt::Display for dyn AnyMessage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.show(f)
+        self.show_traced(f)
     }
 }

@@ -71,12 +71,12 @@ pub fn show(
     Ok(())
 }
 
-/// Formats a message's arguments as its span does, omitting `#[redact]` values.
+/// Formats a message's arguments, omitting `#[redact]` values.
 pub fn shown<P: Protocol>(message: &P) -> impl fmt::Display + '_ {
     Shown(message)
 }
 
-/// The arguments of a message, for a span.
+/// The arguments of a message, as text.
 pub(crate) struct Shown<'a, P>(pub(crate) &'a P);
 
 impl<P: Protocol> fmt::Display for Shown<'_, P> {

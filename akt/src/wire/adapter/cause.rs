@@ -1,7 +1,7 @@
 //! Serializes errors such as `io::Error` as the messages of their source chains.
 //!
 //! Such a cause can name hosts, files and tables. Writing one therefore marks the buffer, and the HTTP
-//! API logs an error with that mark instead of sending it.
+//! API logs a value with that mark instead of sending it.
 
 use core::error::Error;
 use core::iter::successors;

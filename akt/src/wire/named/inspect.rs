@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 
 use super::names::{REDACTED, agree, meet, present};
 use super::set_arguments::SET_ARGUMENTS;
+#[cfg(feature = "saga")]
+pub(crate) use super::value::with_compared_names;
 use super::value::{Cursor, write_count};
 pub(crate) use super::value::{Field, Record as Composite};
 use super::{DEPTH, METADATA_PREFIX, Tag};

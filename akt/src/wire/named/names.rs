@@ -9,8 +9,19 @@ use xxhash_rust::const_xxh3::xxh3_64;
 /// Separates the names of one field or variant.
 pub(super) const OR: char = '|';
 
-/// Follows the names of a field that is marked `#[redact]`.
+/// Follows the names of a field that is marked `#[redact]` or `#[serde(skip_serializing)]`.
 pub(super) const REDACTED: &str = "|akt.redacted.";
+
+/// The form of [`REDACTED`] for `skip_serializing`.
+const REDACTED_BY_SERDE: &str = "|akt.redacted.serde.";
+
+/// Returns the names with which values are compared. The idempotency keys and sagas that akt 0.1 has stored
+/// contain hashes of values in which `skip_serializing` added no name.
+pub(super) fn compared(names: &str) -> &str {
+    names
+        .split_once(REDACTED_BY_SERDE)
+        .map_or(names, |(own, _)| own)
+}
 
 /// Returns a stable, order-sensitive hash of the current names.
 #[allow(clippy::indexing_slicing, reason = "const code has no iterators")]

@@ -98,6 +98,43 @@ pub(crate) fn is_well_formed(bytes: &[u8]) -> bool {
     check(bytes, 0)
 }
 
+/// Returns an encoded value in which every field has its [`compared`](super::names::compared) names.
+#[cfg(feature = "saga")]
+pub(crate) fn with_compared_names(value: &[u8]) -> Vec<u8> {
+    fn write(value: &[u8], depth: usize, out: &mut Vec<u8>) {
+        let options = value.iter().take_while(|tag| **tag == Tag::Some as u8);
+        let (options, content) = value.split_at(options.count());
+        out.extend_from_slice(options);
+        match Value::parse(content) {
+            Value::Record(record) if depth < super::DEPTH => {
+                out.extend_from_slice(record.head);
+                write_count(record.fields.len(), out);
+                for field in record.fields {
+                    let mut value = Vec::new();
+                    write(field.value, depth + 1, &mut value);
+                    let names = super::names::compared(field.names);
+                    Field {
+                        names,
+                        value: &value,
+                    }
+                    .write(out);
+                }
+            }
+            Value::List(values) | Value::Map(values) if depth < super::DEPTH => {
+                // The tag and the count.
+                out.extend(content.iter().take(1 + size_of::<u32>()));
+                for value in values {
+                    write(value, depth + 1, out);
+                }
+            }
+            _ => out.extend_from_slice(content),
+        }
+    }
+    let mut out = Vec::with_capacity(value.len());
+    write(value, 0, &mut out);
+    out
+}
+
 /// Writes a count or a length. Stored values are far smaller than its maximum.
 pub(super) fn write_count(count: usize, out: &mut Vec<u8>) {
     out.extend_from_slice(&u32::try_from(count).unwrap_or(u32::MAX).to_le_bytes());

@@ -68,13 +68,6 @@ struct Sku(String);
 #[derive(Serialize, Deserialize)]
 struct Huge(u128);
 
-#[message(codec = json)]
-#[derive(Serialize, Deserialize, Default)]
-struct Coded {
-    #[serde(skip_serializing, default)]
-    secret: String,
-}
-
 #[grain(key = u8, name = "Roster", durable(events = User))]
 #[derive(Default)]
 struct Roster {
@@ -142,8 +135,14 @@ impl Roster {
     }
 }
 
-/// The alias hides the type argument, without which akt cannot find the impls of `Page`.
-type Users = Page<User>;
+#[message]
+#[derive(Serialize)]
+struct List<T> {
+    items: Vec<T>,
+}
+
+/// The alias hides the type argument, without which akt cannot find the impl of a type without attributes.
+type Users = List<User>;
 
 #[grain(key = u8, name = "Archive")]
 #[derive(Default)]
@@ -153,7 +152,7 @@ struct Archive;
 impl Archive {
     #[handler(http(get))]
     pub fn users(&self) -> Users {
-        Page { items: Vec::new() }
+        List { items: Vec::new() }
     }
 }
 
@@ -293,39 +292,7 @@ async fn api_warns_of_each_declaration_whose_impl_it_cannot_find() {
 
     let _router: Router = Api::new(node.system()).grain::<Archive>().public();
     let log = warnings.take();
-    for expected in [
-        "::Page<",
-        "`rename_all`, `derive(Serialize)`",
-        "implement `Serialize`",
-    ] {
+    for expected in ["::List<", "`derive(Serialize)`", "implement `Serialize`"] {
         assert!(log.contains(expected), "{expected} is not in {log}");
     }
-}
-
-#[actor(durable, name = "Keeper")]
-#[derive(Default)]
-struct Keeper {
-    coded: Coded,
-}
-
-#[handlers]
-impl Keeper {
-    #[handler]
-    pub fn keep(&mut self, secret: String) {
-        self.coded.secret = secret;
-    }
-}
-
-#[tokio::test]
-async fn storing_a_codec_that_loses_a_field_warns_once() {
-    let warnings = Warnings::capture();
-    let node = bare().start().await.unwrap();
-    let keeper = node.system().spawn(Keeper::default()).name("keeper");
-    let keeper = keeper.await.unwrap();
-    for secret in ["a", "b"] {
-        keeper.keep(secret.to_owned()).await.unwrap();
-    }
-    let log = warnings.take();
-    assert_eq!(log.matches("lost at a restart").count(), 1, "{log}");
-    assert!(log.contains("secret"), "{log}");
 }

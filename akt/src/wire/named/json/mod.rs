@@ -10,6 +10,8 @@
 #![cfg_attr(not(feature = "http"), allow(dead_code))]
 
 mod converter;
+#[cfg(feature = "http")]
+mod hidden;
 mod parse;
 mod render;
 mod rendered;
@@ -28,6 +30,7 @@ use core::time::Duration;
 pub(crate) use converter::Converter;
 #[cfg(feature = "http")]
 pub(crate) use {
+    hidden::served_redacted_field,
     parse::InputError,
     rendered::{Rendered, has_inexact_integer},
     serde_type::{JsonType, NamedType, Property},

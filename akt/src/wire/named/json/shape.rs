@@ -225,7 +225,7 @@ impl Shapes {
             ("map" | "ordered map" | "listed map", [key, item]) => {
                 Shape::Map(add(key)?, add(item)?)
             }
-            // No response contains one: an error that has a cause is logged instead.
+            // No response contains one: a value that has a cause is logged instead.
             ("cause" | "unserializable", []) if is_http => Shape::Unit,
             ("tuple", parts) => {
                 let parts = parts.iter().map(|part| self.add(*part));
