@@ -23,7 +23,7 @@ use crate::layout;
 use crate::setup::Deployment;
 
 /// The name by which akt 0.1 identifies its connections, before the database's name.
-const EARLIER_DRIVER_NAME: &str = "akt";
+pub(crate) const EARLIER_DRIVER_NAME: &str = "akt";
 
 /// The kind of the entity whose records are the list of hosts.
 const HOSTS_KIND: &str = "akt.hosts";
@@ -97,7 +97,8 @@ async fn earlier_connection(deployment: &Deployment) -> Result<Option<String>, S
     let database = hex::encode(deployment.database.name());
     let driver = format!(r"\|{EARLIER_DRIVER_NAME}/{database}$");
     let pipeline = [
-        doc! { "$currentOp": { "idleConnections": true, "localOps": true } },
+        // The open transaction of a killed node is an idle session until the server aborts it.
+        doc! { "$currentOp": { "idleConnections": true, "idleSessions": false, "localOps": true } },
         doc! { "$match": { "clientMetadata.driver.name": { "$regex": driver } } },
         doc! { "$limit": 1 },
     ];

@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use crate::backend::Backend;
 use crate::error::{UNAUTHORIZED, cause, code, is_expired, read_error, write_error};
 use crate::layout::int;
+use crate::migrate::EARLIER_DRIVER_NAME;
 use crate::operation::{announce_commit, require_caller, spawn};
 use crate::setup::{DRIVER_NAME, majority};
 
@@ -204,9 +205,12 @@ impl Backend {
 
     async fn kill_listed_sessions(&self, scope: Document) -> Result<(), Error> {
         let admin = self.client.database("admin");
+        let database = hex::encode(self.database.name());
+        // A node that was killed for the upgrade can have left a transaction, with its locks.
+        let driver = format!(r"\|({DRIVER_NAME}|{EARLIER_DRIVER_NAME})/{database}$");
         let filter = doc! {
             "type": "idleSession",
-            "clientMetadata.driver.name": { "$regex": format!(r"\|{DRIVER_NAME}/{}$", hex::encode(self.database.name().as_bytes())) },
+            "clientMetadata.driver.name": { "$regex": driver },
             "transaction.timeInactiveMicros": { "$gt": int(ABANDONED_AFTER.as_micros()) },
         };
         let pipeline = [

@@ -190,6 +190,8 @@ pub(crate) fn durable_has_a_name(model: &Actor, diagnostics: &mut Diagnostics) {
         &Code::NO_STORED_NAME,
         &model.ident,
         format!("`{ident}` is durable, so it needs a `name` to store its data under"),
-        format!("add `name = \"{package}.{ident}\"`, which is the name of any data that it has now"),
+        format!(
+            "add `name = \"{package}.{ident}\"`, which is the name of any data that it has now"
+        ),
     );
 }

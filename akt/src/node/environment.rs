@@ -53,9 +53,7 @@ const TOOL_VARIABLES: &[&str] = &[
     "AKT_IDLE_SECONDS",
     "AKT_IMAGE_BUILDER",
     "AKT_LOCK",
-    "AKT_LOG",
     "AKT_MUTANT",
-    "AKT_NODES",
     "AKT_POOLED",
     "AKT_RUNS",
     "AKT_SCREENSHOTS",
@@ -122,7 +120,7 @@ fn mistake_in_value(name: &str, value: &str) -> Option<String> {
 
 fn is_for_tools(name: &str, value: &str) -> bool {
     // The test kit's seed is a number, unlike the address of a seed node.
-    let is_seed = name == "AKT_SEED" && !value.contains([':', '.', ',']);
+    let is_seed = name == "AKT_SEED" && value.bytes().all(|byte| byte.is_ascii_digit());
     is_seed
         || TOOL_VARIABLES.contains(&name)
         || TOOL_PREFIXES.iter().any(|prefix| name.starts_with(prefix))

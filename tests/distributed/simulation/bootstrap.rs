@@ -190,10 +190,10 @@ fn too_many_discovered_addresses_are_an_error() {
     assert!(error.contains("more than 4096 addresses"), "{error}");
 }
 
-/// `AKT_NODES=100` runs a larger cluster.
+/// `AKT_TEST_NODES=100` runs a larger cluster.
 #[test]
 fn large_cluster_converges() {
-    let nodes = std::env::var("AKT_NODES").map_or(10, |nodes| nodes.parse().unwrap());
+    let nodes = std::env::var("AKT_TEST_NODES").map_or(10, |nodes| nodes.parse().unwrap());
     let mut sim = Simulation::new(seed(), nodes, |_, node| {
         node.grain::<crate::simulation::control::Counter>()
     });

@@ -44,10 +44,15 @@ macro_rules! counter {
 }
 
 counter!(InMemory, grain(key = u64));
-counter!(Stored, grain(key = u64, durable));
+counter!(Stored, grain(key = u64, name = "Stored", durable));
 counter!(
     StrictStored,
-    grain(key = u64, durable, consistency = strict)
+    grain(
+        key = u64,
+        name = "StrictStored",
+        durable,
+        consistency = strict
+    )
 );
 
 #[derive(Debug, Clone, Copy)]

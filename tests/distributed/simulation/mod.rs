@@ -41,9 +41,9 @@ mod weights;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Prints the nodes' logs if `AKT_LOG` is set to a level, such as `info`.
+/// Prints the nodes' logs if `AKT_TEST_LOG` is set to a level, such as `info`.
 fn init_log() {
-    if let Ok(level) = std::env::var("AKT_LOG") {
+    if let Ok(level) = std::env::var("AKT_TEST_LOG") {
         let _ = tracing_subscriber::fmt()
             .with_max_level(level.parse::<tracing::Level>().unwrap())
             .with_test_writer()

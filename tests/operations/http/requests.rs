@@ -1,6 +1,5 @@
 //! Requests as proxies and other clients write them, and the mistakes that are refused.
 
-use akt::prelude::*;
 use serde_json::json;
 
 use crate::http::calls::ECHO;

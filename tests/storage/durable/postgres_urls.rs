@@ -255,13 +255,13 @@ async fn tls_settings_never_lead_to_plain_text() {
         assert_mentions(connect_with(&url, &[variable]).unwrap_err(), "TLS");
     }
 
-    for mode in ["disable", "allow", "prefer"] {
+    let with_roots = |mode| {
         let url = format!("{url}?sslmode={mode}");
-        assert_eq!(
-            connect_with(&url, &[("PGSSLROOTCERT", &root)]),
-            Ok(expected)
-        );
-    }
+        connect_with(&url, &[("PGSSLROOTCERT", &root)])
+    };
+    assert_mentions(with_roots("allow").unwrap_err(), "TLS");
+    assert_mentions(with_roots("prefer").unwrap_err(), "TLS");
+    assert_eq!(with_roots("disable"), Ok(expected));
 }
 
 /// An earlier release ignores the variables, and may have been using other tables.

@@ -4,7 +4,7 @@
 //! version 1, a self-signed CA that the server uses directly, and one that has only a common name.
 //! They are accepted under the roots of an `sslrootcert` file, and never under the system's.
 
-use std::sync::{Arc, Once};
+use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
@@ -32,13 +32,11 @@ pub(super) struct Roots {
 
 /// What happens if the certificate is for another host.
 ///
-/// libpq checks the name only for `verify-full`. Released versions of akt check it whenever the URL
-/// has `sslrootcert`, and their programs must not lose that check without notice.
+/// libpq checks the name only for `verify-full`. akt also checks it if the URL has `sslrootcert`,
+/// unless the mode is `verify-ca`.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum NameCheck {
     Skipped,
-    /// The connection is made, with one warning per process.
-    WarnOnly,
     /// The connection fails, although `psql` would make it.
     Implied,
     /// The connection fails.
@@ -109,19 +107,8 @@ impl Verifier {
     }
 
     fn on_other_name(&self, error: Error) -> Result<(), Error> {
-        static WARNING: Once = Once::new();
         match self.name_check {
             NameCheck::Skipped => Ok(()),
-            NameCheck::WarnOnly => {
-                WARNING.call_once(|| {
-                    tracing::warn!(
-                        host = self.host,
-                        "accepting a PostgreSQL certificate for another host name, because of \
-                         `sslmode=verify-ca`; use `verify-full` to refuse it"
-                    );
-                });
-                Ok(())
-            }
             NameCheck::Implied => Err(OtherError(Arc::new(NameMismatch(self.host.clone()))).into()),
             NameCheck::Requested => Err(error),
         }

@@ -66,7 +66,7 @@ fn take_mode(parameters: &mut Parameters, url_has_roots: bool) -> Result<Mode, S
         Some(Mode::Disable) if url_has_roots => Err(invalid(
             "`sslrootcert` cannot be combined with `sslmode=disable` or PGSSLMODE=disable; remove one",
         )),
-        Some(mode) if url_has_roots => Ok(mode.max(Mode::Require)),
+        Some(Mode::Allow | Mode::Prefer) if asks_for_tls => Ok(Mode::Require),
         Some(mode) => Ok(mode),
         None if asks_for_tls => Ok(Mode::Require),
         None => Ok(Mode::Prefer),
@@ -118,7 +118,6 @@ impl Tls {
         let name_check = match mode {
             Mode::VerifyFull => NameCheck::Requested,
             Mode::Require if url_has_roots => NameCheck::Implied,
-            Mode::VerifyCa if url_has_roots => NameCheck::WarnOnly,
             _ => NameCheck::Skipped,
         };
         let min = parameters.take_choice("ssl_min_protocol_version", &VERSIONS)?;
