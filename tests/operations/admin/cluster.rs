@@ -66,16 +66,17 @@ fn reports_members_grains_and_a_crash() {
 
     let owner = |key| one.grains.explain::<Cart>(key).unwrap().owner.unwrap().addr;
     let key = keys.iter().find(|key| owner(key) == two.addr()).unwrap();
-    let explain = || api.get(&format!("explain?kind=Cart&key=-7/x/{}", escape(&key.name)));
+    let name = key.name.replace('/', "%2F");
+    let explain = || api.get(&format!("explain?kind=Cart&key=-7/x/{}", escape(&name)));
     let found = eventually(explain, |found| found["missing"] == json!([]));
-    assert_eq!(found["path"], format!("/grain/Cart/-7/x/{}", key.name));
+    assert_eq!(found["path"], format!("/grain/Cart/-7/x/{name}"));
     assert_eq!(
         found["owner"],
         json!({ "node": "two", "address": two.addr() })
     );
     assert_eq!(found["hosts"][0], found["owner"]);
     assert_eq!(column(&found["activations"], "node"), json!(["two"]));
-    let listed = api.all(&format!("actors?node=two&search={}", escape(&key.name)));
+    let listed = api.all(&format!("actors?node=two&search={}", escape(&name)));
     assert!(listed.iter().any(|row| row["path"] == found["path"]));
     assert_eq!(
         api.get("explain?kind=Cart&key=1/y/new")["activations"],
