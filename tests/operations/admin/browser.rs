@@ -59,9 +59,10 @@ fn shows_a_cluster_and_renders_markup_as_text() {
     assert_no_markup();
 
     browser.click("nav a[href='#grains']");
-    browser.expect("#activations", MARKUP);
+    let name = MARKUP.replace('/', "%2F");
+    browser.expect("#activations", &name);
     browser.click("#activations tbody a");
-    browser.expect("#explanation", &format!("/grain/Cart/-7/x/{MARKUP}"));
+    browser.expect("#explanation", &format!("/grain/Cart/-7/x/{name}"));
     browser.expect("#explanation", "rendezvous hash");
     assert_no_markup();
     browser.enter("#key", "<i>no key</i>");
