@@ -22,5 +22,5 @@ pub(crate) const THROTTLE_TIMER_SLACK: Duration =
     Duration::from_millis(if cfg!(windows) { 32 } else { 2 });
 pub(crate) const TOPICS: usize = 65_536;
 pub(crate) const TOPIC_PATTERNS: usize = 1024;
-pub(crate) const WIRE_DEPTH: usize = 64;
+pub(crate) const WIRE_DEPTH: usize = 192;
 pub(crate) const WIRE_MESSAGE_BYTES: usize = 64 << 20;

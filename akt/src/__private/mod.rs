@@ -55,6 +55,8 @@ pub use crate::persistence::{OrderedKey, OrderedPrefix};
 #[cfg(feature = "remote")]
 pub use crate::remote::{NarrowReference, Reference};
 pub use crate::system::block_on;
+#[cfg(feature = "json")]
+pub use crate::wire::nested_json::read_json;
 pub use crate::wire::{
     ArchivedCoded, ArchivedEq, ArchivedHash, ArchivedOrd, Arguments, BorrowedDefault, Cbor, Coded,
     CodedResolver, Directly, ForeignProbe, GenericField, GrainKey, HashKey, Json, KeyError,

@@ -2,11 +2,14 @@
 
 use axum::extract::Query;
 use axum::http::Uri;
+use serde::de::IgnoredAny;
 use serde_json::Value;
 
 use super::problem::Problem;
 use super::request::parse_json;
+use crate::base::limits::JSON_TEXT_DEPTH;
 use crate::wire::json::{Direction, Field, Fields, Json, Shape, Shapes};
+use crate::wire::nested_json::is_deeper_than;
 
 /// Returns the shape of a query parameter that is present. `None` is written by leaving it out.
 pub(super) fn parameter_shape<'a>(shapes: &Shapes, shape: &'a Shape) -> &'a Shape {
@@ -85,8 +88,10 @@ impl Parameter<'_> {
         };
         // Only a type's own serde code knows whether it reads a string.
         let json = if shapes.follows_serde(item, Direction::Input) {
+            self.check_depth(item)?;
             self.spell_for_serde()
         } else if matches!(shapes.resolve(item), Shape::Json) {
+            self.check_depth(item)?;
             self.spell_as_accepted([Spelling::Json, Spelling::Unquoted])
         } else if shapes.is_string(item) {
             self.spell(Spelling::Unquoted)
@@ -94,6 +99,27 @@ impl Parameter<'_> {
             self.spell(Spelling::Json)
         };
         json.map(Some)
+    }
+
+    /// Refuses JSON that a body would refuse for its depth. It must not be read as a string instead.
+    fn check_depth(&self, item: &Shape) -> Result<(), Problem> {
+        let name = self.argument.name.as_str();
+        for text in &self.texts {
+            // Skipping a value does not recurse.
+            if !text.contains(['[', '{']) || serde_json::from_str::<IgnoredAny>(text).is_err() {
+                continue;
+            }
+            match parse_json(name, text.as_bytes()).map(|json| self.shapes.parse(item, json)) {
+                Ok(Err(error)) if error.is_too_deep => {
+                    return Err(Problem::invalid(name, error.reason));
+                }
+                Err(problem) if is_deeper_than(JSON_TEXT_DEPTH, text.as_bytes()) => {
+                    return Err(problem);
+                }
+                _ => {}
+            }
+        }
+        Ok(())
     }
 
     /// A type that accepts both `42` and `"42"` gets each as it is written, as in a body. Any other text

@@ -11,9 +11,10 @@ use super::problem::{Class, Problem};
 use super::unique_fields::UniqueFields;
 use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
-use crate::base::limits::{HTTP_IDEMPOTENCY_KEY_BYTES, HTTP_JSON_DEPTH};
+use crate::base::limits::HTTP_IDEMPOTENCY_KEY_BYTES;
 use crate::persistence::key_alias::{HTTP_KEY_PREFIX, KeyNotes};
 use crate::wire::json::{Fields, Json, Object};
+use crate::wire::nested_json::read_json;
 
 pub(super) const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
 pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";
@@ -72,8 +73,7 @@ pub(super) fn parse_body<'a>(
 
 /// Validates `text` without building a tree.
 pub(super) fn parse_json<'a>(field: &str, text: &'a [u8]) -> Result<Json<'a>, Problem> {
-    // serde_json stops at 128 levels, which bounds the recursion.
-    serde_json::from_slice::<UniqueFields>(text).map_err(|error| {
+    read_json::<UniqueFields>(text).map_err(|error| {
         let prefix = if error.is_data() {
             ""
         } else {
@@ -81,39 +81,8 @@ pub(super) fn parse_json<'a>(field: &str, text: &'a [u8]) -> Result<Json<'a>, Pr
         };
         Problem::invalid(field, format_args!("{prefix}{error}"))
     })?;
-    if is_too_deep(text) {
-        let reason = format_args!("the JSON has more than {HTTP_JSON_DEPTH} levels");
-        return Err(Problem::invalid(field, reason));
-    }
     let text = str::from_utf8(text).map_err(|error| Problem::invalid(field, error))?;
     Ok(Json::new(text))
-}
-
-fn is_too_deep(json: &[u8]) -> bool {
-    let mut depth = 0_usize;
-    outside_strings(json).any(|byte| {
-        match byte {
-            b'[' | b'{' => depth += 1,
-            b']' | b'}' => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-        depth > HTTP_JSON_DEPTH
-    })
-}
-
-/// Returns the bytes of `json` that are not part of a string.
-pub(super) fn outside_strings(json: &[u8]) -> impl Iterator<Item = u8> {
-    let mut is_in_string = false;
-    let mut is_escaped = false;
-    json.iter().copied().filter(move |&byte| {
-        if is_in_string {
-            is_in_string = is_escaped || byte != b'"';
-            is_escaped = !is_escaped && byte == b'\\';
-            return false;
-        }
-        is_in_string = byte == b'"';
-        !is_in_string
-    })
 }
 
 /// Returns [`LAST_EVENT_ID`], or the former name under which the request has that argument.

@@ -196,6 +196,7 @@ fn write_state(
         if let Some(names) = omitted {
             writer.omit(names);
         }
+        writer.open_envelope();
         state.save(&mut writer);
         writer.finish()?;
         out.finish(0)
@@ -231,6 +232,7 @@ pub(super) fn copy_state(state: &dyn StoredState) -> Result<StateCopy, StoreErro
         Purpose::Snapshot,
         &mut |out| {
             let mut writer = NamedWriter::new(out, None);
+            writer.open_envelope();
             state.save(&mut writer);
             has_coded_value = writer.has_coded_value;
             writer.finish()?;

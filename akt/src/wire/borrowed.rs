@@ -172,6 +172,7 @@ impl<D: Fallible + ?Sized> Deserialize<Lent<[u8]>, D> for ArchivedVec<u8> {
 /// Serialized as a `String`, so switching a handler between `String` and `&str` is compatible.
 impl Schema for Lent<str> {
     const LENDS: bool = true;
+    const IS_FLAT: bool = true;
 
     fn describe(schema: &mut SchemaWriter) {
         String::describe(schema);
@@ -189,6 +190,7 @@ impl Schema for Lent<str> {
 /// Serialized as a `Vec<u8>`.
 impl Schema for Lent<[u8]> {
     const LENDS: bool = true;
+    const IS_FLAT: bool = true;
 
     fn describe(schema: &mut SchemaWriter) {
         Vec::<u8>::describe(schema);

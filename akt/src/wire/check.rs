@@ -135,7 +135,7 @@ impl NamedWriter<'_> {
             && !self.has_failed()
             && let Some(check) = check
         {
-            check(field, self);
+            self.inside_codec(|out| check(field, out));
             self.locate_refusal(name);
         }
     }

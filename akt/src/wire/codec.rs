@@ -72,7 +72,7 @@ pub trait Wire: Sized + Send + 'static {
     /// # Errors
     ///
     /// Returns [`EncodeError::TooLarge`] if `out` would exceed its limit, and
-    /// [`EncodeError::TooDeep`] if the value is nested more deeply than a receiver accepts. On
+    /// [`EncodeError::TooDeep`] if the value is nested more than 192 levels deep. On
     /// error, no part of the value remains in `out`.
     fn encode(&self, out: &mut AlignedBuffer) -> Result<(), EncodeError>;
 
@@ -164,10 +164,14 @@ impl<T: Schema> Wire for T {
     }
 
     fn encode(&self, out: &mut AlignedBuffer) -> Result<(), EncodeError> {
+        let is_deep = check_depth::<T>(&|writer| self.put(writer))?;
         out.align();
         let start = out.len();
         write(self, out, start)?;
-        check_depth::<T>(out, start)
+        if is_deep {
+            check_archive::<T>(out, start)?;
+        }
+        Ok(())
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
@@ -208,15 +212,33 @@ impl<T: Schema> Wire for T {
     }
 }
 
-/// Removes the value that begins at `start`, if it is nested more deeply than a receiver accepts.
+/// Fails if the value that `put` writes exceeds the depth limit, and otherwise returns `true` if another
+/// value of its type could. This must precede rkyv's serializer, which recurses without a limit.
 #[inline]
-fn check_depth<T: Schema>(out: &mut AlignedBuffer, start: usize) -> Result<(), EncodeError> {
-    let bytes = out.as_slice().get(start..).unwrap_or_default();
-    if bytes.len() > SHALLOW_BYTES && is_deep::<T>() {
-        let checked = check::<T>(bytes);
-        return out.rewind_on_error(start, checked);
+pub(super) fn check_depth<T: Schema>(
+    put: &dyn Fn(&mut NamedWriter<'_>),
+) -> Result<bool, EncodeError> {
+    if T::IS_FLAT || !is_deep::<T>() {
+        return Ok(false);
     }
-    Ok(())
+    measure_depth(put).map(|()| true)
+}
+
+fn measure_depth(put: &dyn Fn(&mut NamedWriter<'_>)) -> Result<(), EncodeError> {
+    let mut discarded = AlignedBuffer::with_limit(0).with_purpose(Purpose::Depth);
+    let mut writer = NamedWriter::new(&mut discarded, None);
+    put(&mut writer);
+    writer.finish()
+}
+
+/// Removes the archive that begins at `start`, if it exceeds [`ARCHIVE_DEPTH`].
+fn check_archive<T: Schema>(out: &mut AlignedBuffer, start: usize) -> Result<(), EncodeError> {
+    let bytes = out.as_slice().get(start..).unwrap_or_default();
+    if bytes.len() <= SHALLOW_BYTES {
+        return Ok(());
+    }
+    let checked = check::<T>(bytes);
+    out.rewind_on_error(start, checked)
 }
 
 /// Implements [`Wire::encode`] for a type that has only an adapter.
@@ -224,13 +246,17 @@ pub(crate) fn encode_adapted<T: 'static, A: Adapter<T>>(
     value: &T,
     out: &mut AlignedBuffer,
 ) -> Result<(), EncodeError> {
+    let is_deep = check_depth::<A::Owned>(&|writer| A::put_named(value, writer))?;
     out.align();
     let start = out.len();
     let borrowed = A::borrowed(value);
     write_with(out, start, &|serializer| {
         serialize_using::<_, WireFailure>(&borrowed, serializer)
     })?;
-    check_depth::<A::Owned>(out, start)
+    if is_deep {
+        check_archive::<A::Owned>(out, start)?;
+    }
+    Ok(())
 }
 
 /// Implements [`Wire::encode_named`] for a type that has only an adapter.
@@ -257,7 +283,7 @@ fn write_named(
     let start = out.len();
     let mut writer = NamedWriter::new(out, arguments);
     put(&mut writer);
-    writer.check_budget(start);
+    writer.check_budget();
     writer.finish().inspect_err(|_| out.rewind(start))?;
     out.finish(start)
 }
@@ -341,7 +367,7 @@ impl<T: Schema> Wire for Result<T, Infallible> {
         arguments: Option<&'static Arguments>,
     ) -> Result<Self, DecodeError> {
         let read = || {
-            let room = room(bytes);
+            let room = room();
             let mut reader = NamedReader::new(bytes, arguments, &room);
             let variant = reader.peek_result();
             let whole = || NamedReader::read::<T>(bytes, arguments);
@@ -369,8 +395,12 @@ impl<T: Schema> Wire for Result<T, Infallible> {
 /// An aligned empty buffer. An ordinary empty slice can have any address.
 pub(super) static EMPTY: Align<[u8; 0]> = Align([]);
 
-/// A message up to this size cannot be too deep: each level needs a pointer of at least 4 bytes.
-const SHALLOW_BYTES: usize = limits::WIRE_DEPTH * 2;
+/// The nesting of pointers that a receiver follows. A level of a value has one at most, except in boxes
+/// that are directly nested and in the nodes of a large ordered map.
+const ARCHIVE_DEPTH: usize = 2 * limits::WIRE_DEPTH;
+
+/// An archive up to this size cannot be too deep: each level needs a pointer of at least 4 bytes.
+const SHALLOW_BYTES: usize = ARCHIVE_DEPTH * 2;
 
 /// Appends `value` to `out`, whose length is `start`, without checking the depth.
 pub(super) fn write<T: Schema>(
@@ -402,7 +432,7 @@ fn write_with(
         Err(failure) => {
             out.finish(start)?;
             out.rewind(start);
-            Err(EncodeError::Failed(failure.to_string().into()))
+            Err(failure.into_encode_error())
         }
     }
 }
@@ -432,7 +462,7 @@ fn unreadable(failure: &WireFailure) -> EncodeError {
 
 pub(super) fn validator(bytes: &[u8]) -> Validator<ArchiveValidator<'_>, SharedValidator> {
     Validator::new(
-        ArchiveValidator::with_max_depth(bytes, NonZeroUsize::new(limits::WIRE_DEPTH)),
+        ArchiveValidator::with_max_depth(bytes, NonZeroUsize::new(ARCHIVE_DEPTH)),
         SharedValidator::new(),
     )
 }
@@ -467,6 +497,8 @@ pub(crate) enum Purpose {
     Comparison(CodedOrder),
     /// The bytes are discarded, and the types run their [checks](super::check).
     Check,
+    /// The bytes are discarded, and only the nesting is examined. No codec runs, so no address is exported.
+    Depth,
 }
 
 /// How a comparison treats the order inside a value with a codec, where a set looks like a list.

@@ -186,9 +186,9 @@ impl fmt::Debug for CodedResolver {
 #[error("{0}")]
 struct CodecFailure(CodecError);
 
-fn written<C: MessageCodec<T>, T>(value: &T) -> Result<Vec<u8>, CodecFailure> {
+fn written<C: MessageCodec<T>, T>(value: &T) -> Result<Vec<u8>, CodecError> {
     let mut bytes = Vec::new();
-    C::encode(value, &mut bytes).map_err(CodecFailure)?;
+    C::encode(value, &mut bytes)?;
     Ok(bytes)
 }
 
@@ -211,7 +211,10 @@ pub(super) fn serialize_by<C: MessageCodec<T>, T, S>(
 where
     S: Fallible<Error: Source> + Writer + Allocator + ?Sized,
 {
-    let bytes = written::<C, T>(value).map_err(S::Error::new)?;
+    let bytes = written::<C, T>(value).map_err(|error| match error.downcast::<EncodeError>() {
+        Ok(error) => S::Error::new(*error),
+        Err(error) => S::Error::new(CodecFailure(error)),
+    })?;
     C::check_unchanged(value, &bytes).map_err(|error| S::Error::new(CodecFailure(error)))?;
     Ok(CodedResolver {
         length: bytes.len(),
@@ -254,7 +257,10 @@ pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
 pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
     // A check needs no bytes, and encoding an address would export its target.
     if out.purpose() == Purpose::Check {
-        return C::run_checks(value, out);
+        return out.inside_codec(|out| C::run_checks(value, out));
+    }
+    if out.purpose() == Purpose::Depth {
+        return;
     }
     out.has_coded_value |= !C::IS_ADDRESS;
     let result = if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
@@ -264,7 +270,7 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
         written_for::<C, T>(value, out.purpose()).map(|bytes| out.bytes(&bytes))
     };
     if let Err(error) = result {
-        out.fail(EncodeError::Failed(error.to_string().into()));
+        out.fail(EncodeError::of_codec(&error));
     }
 }
 

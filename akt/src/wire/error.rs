@@ -1,6 +1,6 @@
 //! Serialization and grain key errors.
 
-use core::{error::Error, fmt};
+use core::{any::Any, error::Error, fmt};
 use std::sync::Arc;
 
 use rkyv::rancor::{Source, Trace};
@@ -19,16 +19,36 @@ pub enum EncodeError {
         /// The limit in bytes.
         limit: usize,
     },
-    /// Boxes, lists or maps are nested more deeply than a receiver accepts, as can happen with
-    /// recursive types.
+    /// The value is nested more deeply than a receiver accepts, as can happen with recursive types.
     #[error("message nested too deeply (limit {limit} levels); flatten or split it")]
     TooDeep {
         /// The limit in levels.
         limit: usize,
     },
+    /// The elements of the value's lists, maps and boxes take more memory than a receiver allows.
+    #[error(
+        "message too large in memory ({bytes} bytes, limit {limit}); split it, or box its large optional elements"
+    )]
+    TooLargeInMemory {
+        /// The memory of the elements in bytes.
+        bytes: usize,
+        /// The limit in bytes.
+        limit: usize,
+    },
     /// The value's serializer, such as a custom codec, returned an error.
     #[error("failed to serialize message: {0}; check the value and any custom serializer")]
     Failed(Arc<str>),
+}
+
+impl EncodeError {
+    /// Converts a codec's error, and keeps the type of a refusal for depth.
+    #[cold]
+    pub(super) fn of_codec(error: &super::CodecError) -> Self {
+        match error.downcast_ref() {
+            Some(&Self::TooDeep { limit }) => Self::TooDeep { limit },
+            _ => Self::Failed(error.to_string().into()),
+        }
+    }
 }
 
 /// An error from deserializing a value.
@@ -93,25 +113,46 @@ pub enum KeyError {
 
 /// The error type that akt uses with rkyv's traits. Its message lists the innermost cause last.
 #[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct WireFailure(Box<str>);
+#[error("{}", .0.text)]
+pub struct WireFailure(Box<FailureDetail>);
+
+#[derive(Debug)]
+struct FailureDetail {
+    text: String,
+    /// Set if the cause is [`EncodeError::TooDeep`].
+    depth_limit: Option<usize>,
+}
+
+impl WireFailure {
+    /// Converts the failure of a serializer.
+    pub(super) fn into_encode_error(self) -> EncodeError {
+        match self.0.depth_limit {
+            Some(limit) => EncodeError::TooDeep { limit },
+            None => EncodeError::Failed(self.0.text.into()),
+        }
+    }
+}
 
 /// The length at which a [`WireFailure`] stops adding context. Malicious input could otherwise add
 /// an entry for every nesting level.
 const FAILURE_TEXT_BYTES: usize = 256;
 
 impl Trace for WireFailure {
-    fn trace<R: fmt::Debug + fmt::Display + Send + Sync + 'static>(self, trace: R) -> Self {
-        if self.0.len() > FAILURE_TEXT_BYTES {
-            self
-        } else {
-            Self(format!("{trace}: {}", self.0).into())
+    fn trace<R: fmt::Debug + fmt::Display + Send + Sync + 'static>(mut self, trace: R) -> Self {
+        if self.0.text.len() <= FAILURE_TEXT_BYTES {
+            self.0.text = format!("{trace}: {}", self.0.text);
         }
+        self
     }
 }
 
 impl Source for WireFailure {
     fn new<T: Error + Send + Sync + 'static>(source: T) -> Self {
-        Self(source.to_string().into())
+        let depth_limit = match (&source as &dyn Any).downcast_ref() {
+            Some(&EncodeError::TooDeep { limit }) => Some(limit),
+            _ => None,
+        };
+        let text = source.to_string();
+        Self(Box::new(FailureDetail { text, depth_limit }))
     }
 }

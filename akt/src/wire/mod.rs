@@ -24,6 +24,8 @@ mod key_shape;
 pub(crate) mod key_text;
 mod keys;
 mod named;
+#[cfg(feature = "json")]
+pub(crate) mod nested_json;
 mod probed;
 mod redaction;
 mod schema;

@@ -44,6 +44,10 @@ pub trait Schema:
     #[doc(hidden)]
     const LENDS: bool = false;
 
+    /// Whether it is known at compile time that no value is too deep. A recursive type owns heap memory.
+    #[doc(hidden)]
+    const IS_FLAT: bool = !core::mem::needs_drop::<Self>();
+
     /// Whether the named encoding of a value is that of a `Result`.
     #[doc(hidden)]
     const IS_RESULT: bool = false;

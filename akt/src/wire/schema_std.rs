@@ -26,6 +26,8 @@ use crate::wire::{
 macro_rules! values {
     ($($type:ty => $name:literal, |$value:ident, $out:ident| $put:expr, |$input:ident| $take:expr;)*) => {$(
         impl Schema for $type {
+            const IS_FLAT: bool = true;
+
             fn describe(schema: &mut SchemaWriter) {
                 schema.primitive($name);
             }
@@ -186,13 +188,15 @@ impl<T: Schema> Schema for Box<T> {
     }
 
     fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
-        input.claim::<T>()?;
+        input.claim::<T>(1)?;
         T::take(input).map(Self::new)
     }
 }
 
 /// A field that the sender omits is read as `None`.
 impl<T: Schema> Schema for Option<T> {
+    const IS_FLAT: bool = T::IS_FLAT;
+
     fn describe(schema: &mut SchemaWriter) {
         schema.generic("option");
         schema.visit::<T>();
@@ -225,6 +229,7 @@ const ARGUMENTS: u32 = 1;
 /// A bare value is read as `Ok`, so an infallible handler can become fallible in a later version.
 impl<T: Schema, E: Schema> Schema for Result<T, E> {
     const IS_RESULT: bool = true;
+    const IS_FLAT: bool = T::IS_FLAT && E::IS_FLAT;
 
     fn holds_error(value: &Self) -> bool {
         value.is_err()
@@ -362,6 +367,8 @@ pub(super) const fn assert_sized<T>() {
 }
 
 impl<T: Schema> Schema for Vec<T> {
+    const IS_FLAT: bool = T::IS_FLAT;
+
     fn describe(schema: &mut SchemaWriter) {
         const { assert_sized::<T>() };
         schema.generic("list");
@@ -437,6 +444,7 @@ macro_rules! tuples {
     ($($($part:ident)+;)*) => {$(
         impl<$($part: Schema),+> Schema for ($($part,)+) {
             const LENDS: bool = $($part::LENDS ||)+ false;
+            const IS_FLAT: bool = $($part::IS_FLAT &&)+ true;
 
             fn describe(schema: &mut SchemaWriter) {
                 schema.generic("tuple");
@@ -447,6 +455,7 @@ macro_rules! tuples {
             #[allow(non_snake_case, reason = "a part is named like its type")]
             fn put(&self, out: &mut NamedWriter<'_>) {
                 let ($($part,)+) = self;
+                out.open_envelope();
                 let Some(arguments) = out.take_arguments() else {
                     out.open_list([$(stringify!($part)),+].len());
                     $(out.value($part);)+

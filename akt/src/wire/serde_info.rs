@@ -21,6 +21,7 @@ pub struct SerdeError {
     /// Such as `items[0].count`. It is empty for the whole value.
     pub(crate) path: String,
     pub(crate) message: String,
+    pub(crate) is_too_deep: bool,
 }
 
 /// The serde impls of one type.

@@ -227,6 +227,8 @@ impl Carries<SystemTime> for UnixTime {
 
 /// Serialized as a `Vec<u8>`.
 impl Schema for Bytes {
+    const IS_FLAT: bool = true;
+
     fn describe(schema: &mut SchemaWriter) {
         Vec::<u8>::describe(schema);
     }

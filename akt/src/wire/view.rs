@@ -25,7 +25,7 @@ use rkyv::ser::{Allocator, Writer, WriterExt};
 use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Archive, Deserialize, Place, Portable, Serialize, access_unchecked};
 
-use crate::wire::codec::{EMPTY, check, invalid, validator, write};
+use crate::wire::codec::{EMPTY, check, check_depth, invalid, validator, write};
 use crate::wire::{
     AlignedBuffer, DecodeError, EncodeError, NamedError, NamedReader, NamedWriter, Schema,
     SchemaWriter, WIRE_ALIGN, WireDecoder, WireEncoder, WireFailure, body,
@@ -84,10 +84,11 @@ impl<T: Schema> View<T> {
     ///
     /// Returns [`EncodeError::TooLarge`] if the value exceeds
     /// 64 MiB, [`EncodeError::TooDeep`] if
-    /// it is nested more than 64 levels deep, and [`EncodeError::Failed`] if a
+    /// it is nested more than 192 levels deep, and [`EncodeError::Failed`] if a
     /// custom serializer fails or produces an invalid `T`. Actor references can be serialized and
     /// deserialized only in an actor whose system has a `Remote`.
     pub fn new(value: &T) -> Result<Self, EncodeError> {
+        check_depth::<T>(&|writer| value.put(writer))?;
         let mut out = AlignedBuffer::new();
         write(value, &mut out, 0)?;
         let length = out.len();
@@ -267,6 +268,10 @@ impl<T: Schema> Schema for View<T> {
     }
 
     fn put(&self, out: &mut NamedWriter<'_>) {
+        // The value was measured when the view was made, and decoding it could have side effects.
+        if out.purpose() == super::Purpose::Depth {
+            return;
+        }
         match self.to_value() {
             Ok(value) => value.put(out),
             Err(error) => out.fail(EncodeError::Failed(error.to_string().into())),
@@ -367,6 +372,7 @@ impl<T: Schema> Deserialize<Offered<T>, WireDecoder> for ArchivedBlock {
 
 impl<T: Schema> Schema for Offered<T> {
     const LENDS: bool = true;
+    const IS_FLAT: bool = true;
 
     fn describe(schema: &mut SchemaWriter) {
         View::<T>::describe(schema);

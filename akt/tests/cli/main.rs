@@ -6,6 +6,8 @@
 mod backup;
 #[cfg(all(feature = "postgres", feature = "sqlite"))]
 mod bank;
+#[cfg(all(feature = "saga", feature = "sqlite"))]
+mod depth;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;

@@ -96,7 +96,8 @@ fn local_errors_suggest_a_fix() {
     ]);
     check_all([
         EncodeError::TooLarge { bytes: 2, limit: 1 },
-        EncodeError::TooDeep { limit: 64 },
+        EncodeError::TooDeep { limit: 192 },
+        EncodeError::TooLargeInMemory { bytes: 2, limit: 1 },
         EncodeError::Failed("no room".into()),
     ]);
     check_all([

@@ -150,7 +150,6 @@ fn requests_have_limits() {
         )
     };
     assert_eq!(send(&[JSON], &tree(15)).status, 200);
-    problem(&send(&[JSON], &tree(16)), 400, "invalid-input");
     problem(&send(&[JSON], &"[".repeat(1000)), 400, "invalid-input");
     problem(&send(&[JSON], &" ".repeat(1001)), 413, "too-large");
     for (media_type, is_json) in [

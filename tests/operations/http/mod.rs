@@ -15,6 +15,7 @@ mod handler_errors;
 mod handwritten;
 mod key_scopes;
 mod key_text;
+mod limits;
 mod logout;
 mod logs;
 mod memory;

@@ -116,7 +116,8 @@ async fn call_whose_reply_must_be_stored_is_rejected() {
 
 #[tokio::test(start_paused = true)]
 async fn send_beyond_the_memory_budget_of_readers_is_rejected() {
-    assert_rejected(|_, ctx| ctx.send_durable(ctx.this().count_blocks(vec![None; 1000]))).await;
+    let blocks = vec![None; (256 << 20) / size_of::<Option<[u64; 128]>>() + 1];
+    assert_rejected(|_, ctx| ctx.send_durable(ctx.this().count_blocks(blocks))).await;
 }
 
 #[grain(key = String, name = "Gauge", durable(events = Reading))]

@@ -5,9 +5,6 @@ use std::time::Duration;
 /// Maximum size of the body of a request to the HTTP API. Set with `Api::body_limit`.
 pub(crate) const HTTP_BODY_BYTES: usize = 1 << 20;
 
-/// Maximum nesting of arrays and objects in a request to the HTTP API.
-pub(crate) const HTTP_JSON_DEPTH: usize = 32;
-
 /// Maximum length of an `Idempotency-Key` header.
 pub(crate) const HTTP_IDEMPOTENCY_KEY_BYTES: usize = 255;
 

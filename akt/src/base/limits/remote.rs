@@ -6,10 +6,23 @@ use std::time::Duration;
 /// hold the whole message in memory. Stream larger data.
 pub(crate) const WIRE_MESSAGE_BYTES: usize = 64 * 1024 * 1024;
 
-/// Maximum nesting depth of boxes, lists and maps in a message, enforced by sender and receiver.
-/// Validation and decoding recurse per level; this allows realistic data without risking stack
-/// overflow.
-pub(crate) const WIRE_DEPTH: usize = 64;
+/// Maximum nesting of a value in every encoding. Each field, element and `Some` is a level. Encoding and
+/// decoding recurse per level. Stored values can be this deep, so it must never be lowered.
+pub(crate) const WIRE_DEPTH: usize = 192;
+
+/// Maximum memory of the elements of a message's lists, maps and boxes, 256 MiB. The size of the message
+/// does not bound it, because a `None` is encoded in one byte whatever its type.
+pub(crate) const WIRE_ELEMENT_BYTES: usize = 4 * WIRE_MESSAGE_BYTES;
+
+/// Maximum nesting of the arrays and objects inside a value with the JSON codec, which `serde_json` reads.
+pub(crate) const JSON_CODEC_DEPTH: usize = 127;
+
+/// The same for the CBOR codec. ciborium reads 256 levels, and counts one for a unit variant.
+pub(crate) const CBOR_CODEC_DEPTH: usize = 255;
+
+/// Maximum nesting of a JSON text. A level of a value takes up to two, as in `{"Variant": {"field": …}}`,
+/// the innermost part may have the JSON codec, and a request or response adds a few.
+pub(crate) const JSON_TEXT_DEPTH: usize = 2 * WIRE_DEPTH + JSON_CODEC_DEPTH + 9;
 
 /// Default size limit of a remote message, 16 MiB. The receiver buffers a whole message before
 /// validating it.

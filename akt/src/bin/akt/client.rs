@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use akt::__private::read_json;
 use http_body_util::{BodyExt, Limited};
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Request, StatusCode, Uri};
@@ -151,9 +152,7 @@ impl Client {
             .await
             .unwrap_or_else(|_| Err("timed out".into()))
             .map_err(|why| Error::Unreachable(format!("cannot reach {}: {why}", self.base)))?;
-        let body = serde_json::from_slice::<Value>(&body)
-            .ok()
-            .filter(Value::is_object);
+        let body = read_json::<Value>(&body).ok().filter(Value::is_object);
         let message = body
             .as_ref()
             .and_then(|body| body.get("error")?.as_str())

@@ -334,7 +334,8 @@ fn replacement(file: &Path, version: Option<String>) -> Result<Value> {
     read.map_err(|error| invalid(&error))?;
     // Some editors on Windows start a file with a byte order mark.
     let text = text.trim_start_matches('\u{feff}');
-    let given: Value = serde_json::from_str(text).map_err(|error| invalid(&error))?;
+    let given: Value =
+        akt::__private::read_json(text.as_bytes()).map_err(|error| invalid(&error))?;
     let (version, state) = match (version, given.get("version"), given.get("state")) {
         (Some(version), ..) => (version.into(), &given),
         (None, ..) if let Some(event) = event_before_others(&given) => {

@@ -83,7 +83,7 @@ pub(crate) struct Target {
 }
 
 fn parse_json(text: &str) -> serde_json::Result<Value> {
-    serde_json::from_str(text)
+    akt::__private::read_json(text.as_bytes())
 }
 
 pub(crate) async fn run(client: &Client, command: Option<SagaCommand>, output: Output) -> Result {

@@ -14,7 +14,7 @@ use crate::crdt::error::CrdtError;
 use crate::crdt::key::Key;
 use crate::crdt::proto::state::{EMPTY, Entry, Payload, State};
 use crate::crdt::proto::transaction::Transaction;
-use crate::wire::{AlignedBuffer, DecodeError, Wire, stable_id};
+use crate::wire::{AlignedBuffer, DecodeError, Purpose, Wire, stable_id};
 
 pub use collection::{GSet, ORMap, ORSet};
 pub use counter::{GCounter, PNCounter};
@@ -121,9 +121,10 @@ impl<T: Crdt> Replicated<'_, T> {
         self.transaction.under(self.base, path).next().is_some()
     }
 
-    /// Uses the named encoding, which other versions of the type can read.
+    /// Uses the named encoding, which other versions of the type can read. A value that does not read back
+    /// is refused, because it would make its whole key unreadable.
     fn encode(&self, value: &impl Wire) -> AlignedBuffer {
-        let mut out = AlignedBuffer::new();
+        let mut out = AlignedBuffer::new().with_purpose(Purpose::Storage);
         if let Err(error) = value.encode_named(None, &mut out) {
             self.transaction.fail(error.into());
         }

@@ -8,7 +8,7 @@ use futures_util::StreamExt;
 use super::SMALL_BYTES;
 use super::budget::{Budget, Charge};
 use crate::http::problem::{Class, Problem};
-use crate::http::request::outside_strings;
+use crate::wire::nested_json::outside_strings;
 
 /// The memory that is reserved for a request's input. It is kept until the reply, because the call's
 /// arguments take the place of the body.
@@ -94,7 +94,7 @@ fn parsed_size(json: &[u8]) -> usize {
     /// The tag and length of a value, in a buffer that may be half empty.
     const VALUE: usize = 16;
 
-    let overheads = outside_strings(json).map(|byte| match byte {
+    let overheads = outside_strings(json).map(|(_, byte)| match byte {
         b':' => FIELD,
         b',' | b'[' => VALUE,
         _ => 0,

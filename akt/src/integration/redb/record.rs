@@ -33,7 +33,7 @@ pub(super) struct Record<'a> {
 impl<'a> Record<'a> {
     /// Serializes `message` into `buffer`, in the named encoding if it can be read back.
     ///
-    /// A valid message can exceed the named encoding's size limit or its decoder's memory budget.
+    /// A valid message can exceed the named encoding's limits on size and memory.
     /// Such a message is archived instead.
     pub(super) fn encode<M: Wire>(
         message: &M,

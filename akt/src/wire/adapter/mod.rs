@@ -289,6 +289,7 @@ where
 impl<T: Send + 'static, A: Adapter<T>> Schema for Adapted<T, A> {
     const LENDS: bool = A::Owned::LENDS;
     const IS_RESULT: bool = A::Owned::IS_RESULT;
+    const IS_FLAT: bool = A::Owned::IS_FLAT;
 
     fn describe(schema: &mut SchemaWriter) {
         A::Owned::describe(schema);

@@ -115,6 +115,9 @@ where
         if out.purpose() == Purpose::Check {
             return <Condition<HAS_SCHEMA> as RunsChecks<T>>::run_checks(value, out);
         }
+        if out.purpose() == Purpose::Depth {
+            return;
+        }
         let Displayed { mut text, loss } = <Self as Adapter<T>>::borrowed(value);
         match loss.map(|loss| loss.to_string()) {
             Some(reason) if out.purpose() == Purpose::Snapshot => text.push_str(&reason),

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::nulls::{Floats, check_somes, hidden_somes};
+use super::nulls::{check_somes, visit_parts};
 use crate::wire::{Cbor, CodecError, MessageCodec, NamedWriter};
 
 /// The encoding of `null`.
@@ -13,6 +13,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
     const NAME: &'static str = "cbor";
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        let hidden = visit_parts(value)?;
         let start = out.len();
         ciborium::into_writer(value, &mut *out)?;
 
@@ -20,7 +21,6 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         if !encoded.contains(&NULL) {
             return Ok(());
         }
-        let hidden = hidden_somes(value, Floats::All)?;
         check_somes::<T>(hidden, <Self as MessageCodec<T>>::decode(encoded))
     }
 
@@ -35,7 +35,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
     }
 
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
-        out.check_visited(|| drop(hidden_somes(value, Floats::All)));
+        out.check_visited(|| drop(visit_parts(value)));
     }
 
     fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {

@@ -13,7 +13,10 @@ pub(super) fn put_comparable<T: Serialize>(
     value: &T,
     out: &mut NamedWriter<'_>,
 ) -> Result<(), CodecError> {
-    value.serialize(ToValue)?.put(out);
+    // This refuses a value that is too deep, on which the conversion would overflow the stack.
+    super::nulls::visit_parts(value)?;
+    let value = value.serialize(ToValue)?;
+    out.inside_codec(|out| value.put(out));
     Ok(())
 }
 

@@ -10,7 +10,8 @@ use serde::Serialize;
 use serde::de::{DeserializeOwned, Deserializer, Visitor};
 use serde_json::Value;
 
-use super::nulls::{Floats, check_somes, hidden_somes};
+use super::nulls::{Floats, check_somes, hidden_somes, visit_parts};
+use crate::base::limits::JSON_CODEC_DEPTH;
 use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
 use crate::wire::coded::put_by;
@@ -24,6 +25,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     const NAME: &'static str = "json";
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        let hidden = hidden_somes(value, Floats::Finite, JSON_CODEC_DEPTH)?;
         let start = out.len();
         serde_json::to_writer(&mut *out, value)?;
 
@@ -32,7 +34,6 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
         if type_name::<T>() == type_name::<Value>() || !encoded.windows(4).any(|it| it == NULL) {
             return Ok(());
         }
-        let hidden = hidden_somes(value, Floats::Finite)?;
         if encoded == NULL {
             out.truncate(start);
             out.resize(start + hidden, SOME);
@@ -53,7 +54,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     }
 
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
-        out.check_visited(|| drop(hidden_somes(value, Floats::All)));
+        out.check_visited(|| drop(visit_parts(value)));
     }
 
     fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {

@@ -1,13 +1,16 @@
 //! Finds the parts of a serde value that would be lost by being written as `null`.
 //!
 //! JSON and CBOR write `Some(None)` like `None`, and JSON does the same with NaN and the infinities.
+//!
+//! The search also stops at a depth limit, so it must precede any serializer that recurses without one.
 
 use core::cell::Cell;
 
 use serde::de::value::Error;
 use serde::ser::{self, Error as _, Serialize, Serializer};
 
-use crate::wire::CodecError;
+use crate::base::limits::CBOR_CODEC_DEPTH;
+use crate::wire::{CodecError, EncodeError};
 
 /// The floats that a format can represent.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -18,15 +21,31 @@ pub(super) enum Floats {
 }
 
 /// Counts the `Some`s that leave no trace, because their content is written as `null`. Fails on a float
-/// that the format lacks.
-pub(super) fn hidden_somes<T: Serialize>(value: &T, floats: Floats) -> Result<usize, CodecError> {
+/// that the format lacks, and on more than `limit` levels of arrays and maps.
+pub(super) fn hidden_somes<T: Serialize>(
+    value: &T,
+    floats: Floats,
+    limit: usize,
+) -> Result<usize, CodecError> {
     let hidden = Cell::new(0);
-    value.serialize(Nulls {
+    let is_too_deep = Cell::new(false);
+    let searched = value.serialize(Nulls {
         floats,
         hidden: &hidden,
+        is_too_deep: &is_too_deep,
+        levels_left: limit,
         enclosing: 0,
-    })?;
+    });
+    if is_too_deep.get() {
+        return Err(EncodeError::TooDeep { limit }.into());
+    }
+    searched?;
     Ok(hidden.get())
+}
+
+/// Serializes every part of a value, up to the depth that the more generous of the two formats allows.
+pub(super) fn visit_parts<T: Serialize>(value: &T) -> Result<usize, CodecError> {
+    hidden_somes(value, Floats::All, CBOR_CODEC_DEPTH)
 }
 
 /// Fails if a value with `hidden` such `Some`s is read back with another number of them. A value that
@@ -36,7 +55,7 @@ pub(super) fn check_somes<T: Serialize>(
     read_back: Result<T, CodecError>,
 ) -> Result<(), CodecError> {
     match read_back {
-        Ok(copy) if hidden_somes(&copy, Floats::All)? != hidden => {
+        Ok(copy) if visit_parts(&copy)? != hidden => {
             let name = core::any::type_name::<T>();
             let reason = format!(
                 "serde would confuse `None` and `Some(None)` in this `{name}`; make it a \
@@ -53,13 +72,26 @@ pub(super) fn check_somes<T: Serialize>(
 struct Nulls<'a> {
     floats: Floats,
     hidden: &'a Cell<usize>,
+    is_too_deep: &'a Cell<bool>,
+    levels_left: usize,
     /// The number of `Some`s directly around the current value.
     enclosing: usize,
 }
 
 impl Nulls<'_> {
-    fn enclosed_by(self, enclosing: usize) -> Self {
-        Self { enclosing, ..self }
+    fn inside(self, levels: usize) -> Result<Self, Error> {
+        let levels_left = self.levels_left.checked_sub(levels);
+        Ok(Self {
+            levels_left: levels_left.ok_or_else(|| self.too_deep())?,
+            enclosing: 0,
+            ..self
+        })
+    }
+
+    #[cold]
+    fn too_deep(self) -> Error {
+        self.is_too_deep.set(true);
+        Error::custom("the value is nested too deeply")
     }
 }
 
@@ -72,11 +104,11 @@ macro_rules! accept {
     )*};
 }
 
-/// Implements the methods that begin a compound value.
+/// Implements the methods that begin a compound value of so many levels.
 macro_rules! open {
-    ($($method:ident($($argument:ty),*);)*) => {$(
+    ($($method:ident($($argument:ty),*) => $levels:literal;)*) => {$(
         fn $method(self, $(_: $argument),*) -> Result<Self, Error> {
-            Ok(self.enclosed_by(0))
+            self.inside($levels)
         }
     )*};
 }
@@ -111,13 +143,13 @@ impl Serializer for Nulls<'_> {
     }
 
     open! {
-        serialize_seq(Option<usize>);
-        serialize_tuple(usize);
-        serialize_tuple_struct(&'static str, usize);
-        serialize_tuple_variant(&'static str, u32, &'static str, usize);
-        serialize_map(Option<usize>);
-        serialize_struct(&'static str, usize);
-        serialize_struct_variant(&'static str, u32, &'static str, usize);
+        serialize_seq(Option<usize>) => 1;
+        serialize_tuple(usize) => 1;
+        serialize_tuple_struct(&'static str, usize) => 1;
+        serialize_tuple_variant(&'static str, u32, &'static str, usize) => 2;
+        serialize_map(Option<usize>) => 1;
+        serialize_struct(&'static str, usize) => 1;
+        serialize_struct_variant(&'static str, u32, &'static str, usize) => 2;
     }
 
     fn serialize_none(self) -> Result<(), Error> {
@@ -146,7 +178,12 @@ impl Serializer for Nulls<'_> {
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), Error> {
-        value.serialize(self.enclosed_by(self.enclosing + 1))
+        // A newtype can contain itself through an option, without any array or map.
+        if self.enclosing > CBOR_CODEC_DEPTH {
+            return Err(self.too_deep());
+        }
+        let enclosing = self.enclosing + 1;
+        value.serialize(Self { enclosing, ..self })
     }
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
@@ -164,7 +201,7 @@ impl Serializer for Nulls<'_> {
         _: &'static str,
         value: &T,
     ) -> Result<(), Error> {
-        value.serialize(self.enclosed_by(0))
+        value.serialize(self.inside(1)?)
     }
 }
 

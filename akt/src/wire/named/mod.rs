@@ -71,9 +71,9 @@ pub use writer::{NamedWriter, PartWriter};
 use crate::base::limits::WIRE_DEPTH;
 use crate::wire::Schema;
 
-/// The nesting limit. A recursive type uses up to three levels for each one that rkyv counts: the
-/// struct, its list and the element.
-const DEPTH: usize = 3 * WIRE_DEPTH;
+/// The nesting at which code that walks an encoding without its type stops. akt's own records add levels
+/// around a value.
+const DEPTH: usize = WIRE_DEPTH + 16;
 
 /// The prefix of the fields that akt adds to a stored struct. No Rust field has such a name, so
 /// readers skip them.

@@ -1,16 +1,16 @@
 //! The deserializer for the named encoding. Input is untrusted: it must not cause a panic, and
-//! allocations are bounded by its size.
+//! allocations are bounded by its size and by a fixed budget for elements.
 
 use core::any::type_name;
 use core::cell::Cell;
 use core::fmt;
 use core::time::Duration;
 
-use crate::base::limits::WIRE_MESSAGE_BYTES;
+use crate::base::limits::{WIRE_DEPTH, WIRE_ELEMENT_BYTES};
 use crate::wire::named::audit::{Audit, Digest, Mark, Position};
 use crate::wire::named::differences::Record;
 use crate::wire::named::names::{REDACTED, agree, meet, present};
-use crate::wire::named::{Arguments, DEPTH, Part, Tag, split_options};
+use crate::wire::named::{Arguments, Part, Tag, split_options};
 use crate::wire::schema_std::{RESULT, RESULTS};
 use crate::wire::{CodecError, Schema};
 
@@ -27,15 +27,9 @@ pub struct NamedError {
 /// The length at which an error stops adding context, since the sender controls the nesting depth.
 const TEXT_BYTES: usize = 256;
 
-/// Returns the memory budget for all list elements of a message. A `None` takes one byte on the
-/// wire, but the full size of its type in memory.
-pub(crate) fn room(bytes: &[u8]) -> Cell<usize> {
-    Cell::new(budget(bytes.len()))
-}
-
-/// Returns the [`room`] of a message with this length.
-pub(super) fn budget(length: usize) -> usize {
-    length.saturating_mul(256).min(4 * WIRE_MESSAGE_BYTES)
+/// Returns the memory budget for the elements of one message.
+pub(crate) fn room() -> Cell<usize> {
+    Cell::new(WIRE_ELEMENT_BYTES)
 }
 
 impl NamedError {
@@ -77,6 +71,13 @@ impl NamedError {
     #[cold]
     fn broken() -> Self {
         Self::new("malformed data")
+    }
+
+    #[cold]
+    fn too_deep() -> Self {
+        Self::new(format_args!(
+            "value nested too deeply (limit {WIRE_DEPTH} levels)"
+        ))
     }
 
     #[cold]
@@ -225,7 +226,7 @@ impl<'a> NamedReader<'a> {
         bytes: &[u8],
         arguments: Option<&'static Arguments>,
     ) -> Result<T, NamedError> {
-        let room = room(bytes);
+        let room = room();
         let mut reader = NamedReader::new(bytes, arguments, &room);
         let value = T::take(&mut reader)?;
         if reader.rest.is_empty() {
@@ -438,10 +439,10 @@ impl<'a> NamedReader<'a> {
     pub(crate) fn list<T: Schema>(&mut self) -> Result<Vec<T>, NamedError> {
         let start = self.mark();
         let count = self.open_list()?;
+        self.claim::<T>(count)?;
         // Do not preallocate: the count is untrusted.
         let mut items: Vec<T> = Vec::new();
         for _ in 0..count {
-            self.claim::<T>()?;
             items.push(self.value()?);
         }
         if let Some((audit, start)) = start {
@@ -450,10 +451,14 @@ impl<'a> NamedReader<'a> {
         Ok(items)
     }
 
-    /// Charges one heap-allocated `T` to the memory budget.
-    pub(crate) fn claim<T>(&self) -> Result<(), NamedError> {
-        let left = self.room.get().checked_sub(size_of::<T>());
-        let left = left.ok_or_else(|| NamedError::new("value too large"))?;
+    /// Charges `count` heap-allocated values of type `T` to the memory budget.
+    pub(crate) fn claim<T>(&self, count: usize) -> Result<(), NamedError> {
+        let bytes = size_of::<T>().saturating_mul(count);
+        let left = self.room.get().checked_sub(bytes).ok_or_else(|| {
+            NamedError::new(format_args!(
+                "value too large in memory (limit {WIRE_ELEMENT_BYTES} bytes)"
+            ))
+        })?;
         self.room.set(left);
         Ok(())
     }
@@ -473,8 +478,9 @@ impl<'a> NamedReader<'a> {
     pub(crate) fn map<K: Schema, V: Schema>(&mut self) -> Result<Vec<(K, V)>, NamedError> {
         let start = self.mark();
         let mut entries: Vec<(K, V)> = Vec::new();
-        for _ in 0..self.open_map()? {
-            self.claim::<(K, V)>()?;
+        let count = self.open_map()?;
+        self.claim::<(K, V)>(count)?;
+        for _ in 0..count {
             entries.push((self.value()?, self.value()?));
         }
         if let Some((audit, start)) = start {
@@ -498,8 +504,9 @@ impl<'a> NamedReader<'a> {
         &mut self,
         take: impl FnOnce(&mut Self) -> Result<T, NamedError>,
     ) -> Result<T, NamedError> {
-        if self.depth == DEPTH {
-            return Err(NamedError::new("value nested too deeply"));
+        // The outermost level may be an envelope, which the writer does not count.
+        if self.depth > WIRE_DEPTH {
+            return Err(NamedError::too_deep());
         }
         self.depth += 1;
         let value = take(self);

@@ -180,11 +180,8 @@ fn writer_rejects_excessive_nesting() {
 fn small_messages_do_not_become_large_ones() {
     type Large = Option<[u64; 64]>;
     let list = |count: u32| [&[8][..], &count.to_le_bytes(), &vec![10; count as usize]].concat();
-    assert_eq!(
-        read::<Vec<Option<String>>>(&list(10)).expect("ten").len(),
-        10
-    );
-    let refused = read::<Vec<Large>>(&list(10)).expect_err("too many");
+    assert_eq!(read::<Vec<Large>>(&list(1000)).expect("fits").len(), 1000);
+    let refused = read::<Vec<Large>>(&list(600_000)).expect_err("too many");
     assert!(refused.to_string().contains("value too large"), "{refused}");
 }
 

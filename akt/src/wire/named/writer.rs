@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 
 use rkyv::ser::{Positional, Writer};
 
-use crate::base::limits::WIRE_DEPTH;
+use crate::base::limits::{CBOR_CODEC_DEPTH, WIRE_DEPTH, WIRE_ELEMENT_BYTES};
 use crate::wire::named::names::{compared, present};
-use crate::wire::named::reader::budget;
-use crate::wire::named::{Arguments, DEPTH, Part, Tag};
+use crate::wire::named::{Arguments, Part, Tag};
+use crate::wire::schema_std::RESULT;
 use crate::wire::{AlignedBuffer, Causes, EncodeError, Purpose, Schema, WireFailure};
 
 /// The serializer for the named encoding. Used by code that `#[message]` generates.
@@ -18,6 +18,7 @@ pub struct NamedWriter<'a> {
     /// The argument names for the outermost tuple.
     arguments: Option<&'static Arguments>,
     depth: usize,
+    depth_limit: usize,
     /// The memory that a reader will charge to its budget.
     claimed: usize,
     /// The names of the fields to leave out, at any depth.
@@ -42,6 +43,7 @@ impl<'a> NamedWriter<'a> {
             out,
             arguments,
             depth: 0,
+            depth_limit: WIRE_DEPTH,
             has_coded_value: false,
             claimed: 0,
             omitted: None,
@@ -102,17 +104,34 @@ impl<'a> NamedWriter<'a> {
         self.claimed = self.claimed.saturating_add(bytes);
     }
 
-    /// Fails if the value that began at `start` is to be stored and exceeds a reader's budget.
-    pub(crate) fn check_budget(&mut self, start: usize) {
+    /// Fails if the value is to be read, and exceeds a reader's memory budget.
+    pub(crate) fn check_budget(&mut self) {
         // A value that exceeds the buffer's limit is reported as too large instead.
-        let fits = self.out.pos() == self.out.len();
-        if fits
-            && self.purpose() == Purpose::Storage
-            && self.claimed > budget(self.out.pos() - start)
+        if self.claimed > WIRE_ELEMENT_BYTES
+            && self.out.pos() == self.out.len()
+            && matches!(self.purpose(), Purpose::Transfer | Purpose::Storage)
         {
-            let reason = "its elements take too much memory for their encoded size to be read back";
-            self.fail(EncodeError::Failed(reason.into()));
+            self.fail(EncodeError::TooLargeInMemory {
+                bytes: self.claimed,
+                limit: WIRE_ELEMENT_BYTES,
+            });
         }
+    }
+
+    /// Exempts the next level from the depth limit, if it is the outermost. A list of arguments, a reply's
+    /// `Result` and a state thus hold any value that can be sent alone.
+    pub(crate) fn open_envelope(&mut self) {
+        if self.depth == 0 && self.depth_limit == WIRE_DEPTH {
+            self.depth_limit += 1;
+        }
+    }
+
+    /// Checks or compares the parts of a value with a codec, whose levels count apart from those around
+    /// it. Each of them can take a field and a `Some` here.
+    pub(crate) fn inside_codec(&mut self, write: impl FnOnce(&mut Self)) {
+        let limit = core::mem::replace(&mut self.depth_limit, WIRE_DEPTH + 2 * CBOR_CODEC_DEPTH);
+        write(self);
+        self.depth_limit = limit;
     }
 
     /// Takes the names for the current tuple, if it is an argument list.
@@ -293,7 +312,9 @@ impl<'a> NamedWriter<'a> {
     }
 
     pub(crate) fn inside(&mut self, write: impl FnOnce(&mut Self)) {
-        if self.depth == DEPTH {
+        if self.depth >= self.depth_limit {
+            // The rest of the value is skipped too, so that the refusal is quick.
+            self.depth_limit = 0;
             return self.fail(EncodeError::TooDeep { limit: WIRE_DEPTH });
         }
         self.depth += 1;
@@ -315,6 +336,9 @@ impl<'a> NamedWriter<'a> {
         name: &str,
         parts: impl FnOnce(&mut PartWriter<'_, 'a>),
     ) {
+        if version == RESULT {
+            self.open_envelope();
+        }
         self.tag(Tag::Variant);
         self.raw(&version.to_le_bytes());
         self.name(name);

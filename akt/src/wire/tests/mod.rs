@@ -277,7 +277,7 @@ fn empty_and_infallible_values_round_trip() {
 fn too_deep_values_are_refused_and_shallow_ones_are_not() {
     assert_eq!(Tree::decode(&encoded(&tree(40))), Ok(tree(40)));
     let mut deep = AlignedBuffer::new();
-    codec::write(&tree(100), &mut deep, 0).expect("encodes");
+    codec::write(&tree(400), &mut deep, 0).expect("encodes");
     let refused = Tree::decode(deep.as_slice()).expect_err("too deep");
     assert!(
         matches!(&refused, DecodeError::Invalid { reason, .. } if reason.contains("depth")),
@@ -306,7 +306,8 @@ fn encoder_enforces_receivers_depth_limit() {
         }
         assert_eq!(out.as_slice(), before, "depth {depth}");
     }
-    assert!((50..64).contains(&longest), "{longest}");
+    // The list, and a field and an element for each child. The last child has fields too.
+    assert_eq!(longest, (limit - 2) / 2);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //!
 //! They need a kind's types, so they cover the kinds that this node hosts.
 
+mod body;
 mod entries;
 mod read;
 mod repair;

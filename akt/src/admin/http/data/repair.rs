@@ -3,10 +3,10 @@
 use std::str::FromStr;
 
 use axum::Json;
-use axum::extract::rejection::JsonRejection;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::body::{ValueBody, read_body};
 use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::http::lookup::find_entity;
 use crate::admin::state::Shared;
@@ -14,7 +14,7 @@ use crate::dispatch::task;
 use crate::persistence::data::{DataError, Repaired, StoredEntity};
 
 #[derive(Deserialize)]
-pub(super) struct Request {
+struct Request {
     kind: String,
     key: Option<String>,
     key_hex: Option<String>,
@@ -87,11 +87,8 @@ fn log(entity: &StoredEntity, action: &Action, result: &Result<Repaired, DataErr
     );
 }
 
-pub(super) async fn apply(
-    state: Shared,
-    body: Result<Json<Request>, JsonRejection>,
-) -> ApiResult<Json<Value>> {
-    let request = body?.0;
+pub(super) async fn apply(state: Shared, body: ValueBody) -> ApiResult<Json<Value>> {
+    let request: Request = read_body(body)?;
     let key_hex = request.key_hex.as_deref();
     let entity = find_entity(&state, &request.kind, request.key.as_deref(), key_hex)?;
     let path = entity.path();

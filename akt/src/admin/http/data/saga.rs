@@ -2,11 +2,12 @@
 
 use axum::Json;
 use axum::extract::Query;
-use axum::extract::rejection::{JsonRejection, QueryRejection};
+use axum::extract::rejection::QueryRejection;
 use axum::http::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::body::{ValueBody, read_body};
 use crate::actor::AskError;
 use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::http::sagas::{find_kind, find_sagas, not_started};
@@ -72,23 +73,20 @@ pub(super) async fn history(
 }
 
 #[derive(Deserialize)]
-pub(super) struct SignalRequest {
+struct SignalRequest {
     kind: String,
     id: String,
     name: String,
     value: Value,
 }
 
-pub(super) async fn signal(
-    state: Shared,
-    body: Result<Json<SignalRequest>, JsonRejection>,
-) -> ApiResult<Json<Value>> {
+pub(super) async fn signal(state: Shared, body: ValueBody) -> ApiResult<Json<Value>> {
     let SignalRequest {
         kind,
         id,
         name,
         value,
-    } = body?.0;
+    } = read_body(body)?;
     let saga = format!("{kind}/{id}");
     let sent = find_kind(&state, &kind)?.signal(&state.system, id, &name, &value);
     let sent = sent.map_err(ApiError::invalid)?;

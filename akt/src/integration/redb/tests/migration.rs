@@ -9,7 +9,10 @@ use super::{Folder, checksummed, numbered, run};
 use crate::integration::redb::DeliveryStore;
 use crate::integration::redb::queue::{HEADS, MESSAGES};
 use crate::pattern::delivery::{Batch, DurableQueue, QueueError};
-use crate::wire::{AlignedBuffer, Wire, fingerprint};
+use crate::wire::{
+    AlignedBuffer, NamedError, NamedReader, NamedWriter, Schema, SchemaWriter, Wire, fingerprint,
+    part_of,
+};
 
 pub(super) const LOG: u64 = 77;
 const EPOCH: u64 = 5;
@@ -67,19 +70,38 @@ fn write_before_migration_is_refused() {
     });
 }
 
+/// Takes one byte in an archive, and 60 kB with the name of its field.
+#[derive(Debug, Clone, PartialEq, rkyv::Archive, rkyv::Serialize, rkyv::Deserialize)]
+struct Verbose(u8);
+
+const LONG_NAME_BYTES: usize = 60_000;
+
+impl Schema for Verbose {
+    fn describe(schema: &mut SchemaWriter) {
+        schema.primitive("verbose");
+    }
+
+    fn put(&self, out: &mut NamedWriter<'_>) {
+        let name = "x".repeat(LONG_NAME_BYTES);
+        out.structure(1, |parts| parts.part(&name, &self.0, part_of()));
+    }
+
+    fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+        let name = "x".repeat(LONG_NAME_BYTES);
+        input.structure(1)?.part(&name, None, part_of()).map(Self)
+    }
+}
+
 #[test]
 fn message_beyond_the_named_limits_is_migrated_and_stored() {
-    type Sparse = Vec<Option<[u64; 128]>>;
-    let message: Arc<Sparse> = Arc::new(vec![None; 16]);
-    let mut named = AlignedBuffer::new();
-    Sparse::encode_named(&message, None, &mut named).unwrap();
-    assert!(Sparse::decode_named(named.as_slice(), None).is_err());
+    let message = Arc::new(vec![Verbose(7); 1200]);
+    assert!(Wire::encode_named(&*message, None, &mut AlignedBuffer::new()).is_err());
 
     let folder = Folder::new();
-    write_format_1::<Sparse>(&folder.file("a"), &[archived(&*message)]);
+    write_format_1::<Vec<Verbose>>(&folder.file("a"), &[archived(&*message)]);
     run(async {
         let store = DeliveryStore::open(folder.file("a")).await.unwrap();
-        let mut queue = store.queue::<Sparse>("q");
+        let mut queue = store.queue::<Vec<Verbose>>("q");
         let epoch = queue.load(0).await.unwrap().epoch;
         let batch = Batch::new(vec![(2, Arc::clone(&message))], vec![]);
         queue.write(epoch, &batch).await.unwrap();

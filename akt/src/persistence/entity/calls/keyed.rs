@@ -181,7 +181,7 @@ impl ReplySink for KeyedSink {
             // No retry could get this reply, so the call is rolled back while that is possible.
             let running = self.step.ticket().running();
             let is_own_step = running.is_some_and(|running| running.step == self.step.number);
-            if is_own_step && matches!(error, EncodeError::Failed(_)) {
+            if is_own_step && !matches!(error, EncodeError::TooLarge { .. }) {
                 self.step.entity.core().accept::<()>(Err(rejected(&error)));
             }
             return self.fault(AskFault::ReplyNotSent(error.to_string().into()));

@@ -9,6 +9,7 @@
 
 #![cfg_attr(not(feature = "http"), allow(dead_code))]
 
+mod brackets;
 mod converter;
 #[cfg(feature = "http")]
 mod hidden;

@@ -3,18 +3,22 @@
 use std::fmt::Display;
 use std::str::FromStr;
 use std::time::{Duration, UNIX_EPOCH};
+use std::{panic, thread};
 
 #[cfg(feature = "http")]
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
+use super::brackets::Brackets;
 use super::shape::{Body, Field, Fields, Integer, Names, Shape, Shapes, Variant};
 use super::text::{Entry, Items, Json, Object};
 use super::{Direction, END_OF_TIME, Form, HEX, SAFE_INTEGER, SOME, UTF8};
+use crate::base::limits::{JSON_CODEC_DEPTH, WIRE_DEPTH};
 use crate::wire::SerdeError;
+use crate::wire::named::Tag;
 use crate::wire::named::value::write_count;
-use crate::wire::named::{DEPTH, Tag};
+use crate::wire::nested_json::is_deeper_than;
 
 /// The version of a list of arguments.
 const ARGUMENTS: u32 = 1;
@@ -22,6 +26,9 @@ const ARGUMENTS: u32 = 1;
 const QUOTED_CHARS: usize = 64;
 /// The most characters of a `Deserialize` impl's error that a client gets.
 const SERDE_ERROR_CHARS: usize = 512;
+/// The stack for JSON that is deeper than `serde_json` would read. The frames of a derived `Deserialize`
+/// impl grow with its type.
+const DEEP_STACK_BYTES: usize = 64 << 20;
 
 /// A value that does not fit its type.
 #[derive(Debug)]
@@ -30,6 +37,7 @@ pub(crate) struct InputError {
     /// and in the operators' form, whose reason starts with the path.
     pub(crate) field: String,
     pub(crate) reason: String,
+    pub(crate) is_too_deep: bool,
 }
 
 impl InputError {
@@ -37,6 +45,15 @@ impl InputError {
         Self {
             field: String::new(),
             reason: reason.into(),
+            is_too_deep: false,
+        }
+    }
+
+    fn too_deep(limit: usize) -> Self {
+        let reason = format!("the value is nested too deeply (limit {limit} levels)");
+        Self {
+            is_too_deep: true,
+            ..Self::new(reason)
         }
     }
 
@@ -74,6 +91,7 @@ impl From<SerdeError> for InputError {
         Self {
             field: shorten(error.path),
             reason: shorten(error.message),
+            is_too_deep: error.is_too_deep,
         }
     }
 }
@@ -83,8 +101,7 @@ type Parsed = Result<(), InputError>;
 impl Shapes {
     /// Encodes a value.
     pub(crate) fn parse(&self, shape: &Shape, value: Json<'_>) -> Result<Vec<u8>, InputError> {
-        let mut parser = Parser::new(self);
-        parser.value(shape, value).map(|()| parser.out)
+        self.encode(value, &|parser, value| parser.value(shape, value))
     }
 
     /// Encodes the arguments of a handler.
@@ -93,9 +110,33 @@ impl Shapes {
         arguments: &Fields,
         value: Json<'_>,
     ) -> Result<Vec<u8>, InputError> {
-        let mut parser = Parser::new(self);
-        parser.head(Tag::Structure, ARGUMENTS);
-        parser.fields(arguments, value).map(|()| parser.out)
+        self.encode(value, &|parser, value| {
+            parser.head(Tag::Structure, ARGUMENTS);
+            parser.fields(arguments, value)
+        })
+    }
+
+    fn encode(
+        &self,
+        value: Json<'_>,
+        write: &(dyn Fn(&mut Parser<'_>, Json<'_>) -> Parsed + Sync),
+    ) -> Result<Vec<u8>, InputError> {
+        let brackets = Brackets::of(value.text());
+        let encode = || {
+            let mut parser = Parser::new(self);
+            write(&mut parser, value.with_brackets(&brackets)).map(|()| parser.out)
+        };
+        if brackets.depth <= JSON_CODEC_DEPTH {
+            return encode();
+        }
+        thread::scope(|scope| {
+            let builder = thread::Builder::new().stack_size(DEEP_STACK_BYTES);
+            let Ok(thread) = builder.spawn_scoped(scope, encode) else {
+                return Err(InputError::too_deep(JSON_CODEC_DEPTH));
+            };
+            let joined = thread.join();
+            joined.unwrap_or_else(|payload| panic::resume_unwind(payload))
+        })
     }
 }
 
@@ -118,11 +159,12 @@ impl<'a> Parser<'a> {
 
     fn value(&mut self, shape: &Shape, value: Json<'_>) -> Parsed {
         // A newtype consumes no JSON, so the limit on the JSON's nesting does not bound this.
-        if self.depth > DEPTH {
-            return Err(InputError::new("the value is nested too deeply"));
+        // Operators write whole states, whose own level does not count.
+        let is_http = self.form == Form::Http;
+        if self.depth > WIRE_DEPTH + usize::from(!is_http) {
+            return Err(InputError::too_deep(WIRE_DEPTH));
         }
         self.depth += 1;
-        let is_http = self.form == Form::Http;
         match shape {
             Shape::Option(_) if value.is_null() => self.tag(Tag::None),
             Shape::Option(inner) => self.some(inner, value)?,
@@ -151,6 +193,9 @@ impl<'a> Parser<'a> {
             Shape::Bytes if !is_http => self.sized(Tag::Bytes, &marked_bytes(value)?),
             Shape::Uuid | Shape::Json if !is_http && looks_like_bytes(value) => {
                 self.sized(Tag::Bytes, &marked_bytes(value)?);
+            }
+            Shape::Json if is_deeper_than(JSON_CODEC_DEPTH, value.text().as_bytes()) => {
+                return Err(InputError::too_deep(JSON_CODEC_DEPTH));
             }
             Shape::Json => self.sized(Tag::Bytes, value.to_string().as_bytes()),
             scalar => self.scalar(scalar, &value.shallow())?,
@@ -317,7 +362,9 @@ impl<'a> Parser<'a> {
     /// Returns the JSON of a key that serde reads. An object quotes it, even if serde expects a number.
     fn serde_key(&self, key: &Shape, name: &str) -> String {
         let quoted = Value::from(name).to_string();
-        let is_json = serde_json::from_str::<IgnoredAny>(name).is_ok();
+        // A key is a string in the request, so nothing else has bounded its nesting.
+        let is_json = serde_json::from_str::<IgnoredAny>(name).is_ok()
+            && !is_deeper_than(JSON_CODEC_DEPTH, name.as_bytes());
         if is_json && self.shapes.parse(key, Json::new(&quoted)).is_err() {
             return name.to_owned();
         }

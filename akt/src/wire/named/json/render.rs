@@ -18,8 +18,8 @@ use crate::wire::named::{DEPTH, METADATA_PREFIX, Tag};
 /// The shape of a stored part that the current type lacks.
 const OPAQUE: &Shape = &Shape::Opaque;
 
-/// The deepest JSON value that operators see inline. `serde_json` reads 128 levels, including those
-/// around the value.
+/// The deepest JSON value that operators see inline. Their tools may read only 127 levels, including
+/// those around the value.
 const INLINE_DEPTH: usize = 32;
 
 impl Shapes {

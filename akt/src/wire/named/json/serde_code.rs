@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::wire::serde_info::{ReadJson, WriteJson};
-use crate::wire::{AlignedBuffer, NamedReader, Schema, SerdeError, SerdeProbe, Wire};
+use crate::wire::{AlignedBuffer, EncodeError, NamedReader, Schema, SerdeError, SerdeProbe, Wire};
 
 impl<T: Schema + Serialize> SerdeProbe<T> {
     /// `T` implements `Serialize`.
@@ -29,6 +29,8 @@ fn write<T: Schema + Serialize>(encoded: &[u8]) -> Result<String, String> {
 
 fn read<T: Schema + DeserializeOwned>(json: &str) -> Result<AlignedBuffer, SerdeError> {
     let mut input = serde_json::Deserializer::from_str(json);
+    // The request's nesting is bounded, and the parser has chosen a stack for it.
+    input.disable_recursion_limit();
     let value: T = serde_path_to_error::deserialize(&mut input).map_err(located)?;
     let mut encoded = AlignedBuffer::new();
     match value.encode_named(None, &mut encoded) {
@@ -36,6 +38,7 @@ fn read<T: Schema + DeserializeOwned>(json: &str) -> Result<AlignedBuffer, Serde
         Err(error) => Err(SerdeError {
             path: String::new(),
             message: error.to_string(),
+            is_too_deep: matches!(error, EncodeError::TooDeep { .. }),
         }),
     }
 }
@@ -53,5 +56,9 @@ fn located(error: serde_path_to_error::Error<serde_json::Error>) -> SerdeError {
     let position = format!(" at line {} column {}", error.line(), error.column());
     let text = error.to_string();
     let message = text.strip_suffix(&position).unwrap_or(&text).to_owned();
-    SerdeError { path, message }
+    SerdeError {
+        path,
+        message,
+        is_too_deep: false,
+    }
 }

@@ -1,7 +1,8 @@
 //! Reads JSON text one level at a time.
 //!
 //! A `serde_json::Value` of small objects takes about 80 times the size of its text. Here, only the
-//! objects that enclose the current value take memory. In exchange, each level scans its text again.
+//! objects that enclose the current value take memory. In exchange, each level scans its text again,
+//! except for the parts that [`Brackets`] lets it skip.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -10,6 +11,7 @@ use std::sync::LazyLock;
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Map, Value};
 
+use super::brackets::Brackets;
 use super::rendered::has_inexact_integer;
 use super::shape::Field;
 
@@ -21,14 +23,19 @@ static SORTS_FIELDS: LazyLock<bool> = LazyLock::new(|| {
 
 /// The text of one JSON value.
 #[derive(Clone, Copy)]
-pub(crate) struct Json<'a>(&'a str);
+pub(crate) struct Json<'a>(&'a str, Option<&'a Brackets>);
 
 impl<'a> Json<'a> {
-    pub(super) const NULL: Self = Self("null");
+    pub(super) const NULL: Self = Self("null", None);
 
     /// `text` must be valid JSON of limited depth, without duplicate fields.
     pub(crate) fn new(text: &'a str) -> Self {
-        Self(text.trim_ascii())
+        Self(text.trim_ascii(), None)
+    }
+
+    /// `brackets` must be those of this text.
+    pub(super) fn with_brackets(self, brackets: &'a Brackets) -> Self {
+        Self(self.0, Some(brackets))
     }
 
     pub(super) fn text(self) -> &'a str {
@@ -57,12 +64,12 @@ impl<'a> Json<'a> {
     }
 
     pub(super) fn array(self) -> Option<Items<'a>> {
-        self.between('[', ']').map(Items)
+        self.between('[', ']').map(|items| Items(items, self.1))
     }
 
     /// Orders the fields as a `Value` does, because the order reaches codecs and error messages.
     pub(crate) fn object(self) -> Option<Object<'a>> {
-        let mut items = Items(self.between('{', '}')?);
+        let mut items = Items(self.between('{', '}')?, self.1);
         let mut entries = Vec::with_capacity(items.clone().count() / 2);
         while let Some(name) = items.next() {
             entries.push(Entry {
@@ -84,6 +91,9 @@ impl<'a> Json<'a> {
 /// Writes the same text as a `Value` would, but rounds no integer.
 impl fmt::Display for Json<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.1.is_none() {
+            return self.with_brackets(&Brackets::of(self.0)).fmt(f);
+        }
         if let Some(object) = self.object() {
             return write!(f, "{object}");
         }
@@ -103,7 +113,7 @@ impl fmt::Display for Json<'_> {
 
 /// The elements of an array, or the alternating names and values of an object.
 #[derive(Clone)]
-pub(super) struct Items<'a>(&'a str);
+pub(super) struct Items<'a>(&'a str, Option<&'a Brackets>);
 
 impl<'a> Iterator for Items<'a> {
     type Item = Json<'a>;
@@ -113,11 +123,15 @@ impl<'a> Iterator for Items<'a> {
         if rest.is_empty() {
             return None;
         }
-        let mut values = Deserializer::from_str(rest).into_iter::<IgnoredAny>();
-        values.next()?.ok()?;
-        let (item, rest) = rest.split_at_checked(values.byte_offset())?;
+        let known = self.1.and_then(|brackets| brackets.length_at(rest));
+        let length = known.or_else(|| {
+            let mut values = Deserializer::from_str(rest).into_iter::<IgnoredAny>();
+            values.next()?.ok()?;
+            Some(values.byte_offset())
+        })?;
+        let (item, rest) = rest.split_at_checked(length)?;
         self.0 = rest;
-        Some(Json(item))
+        Some(Json(item, self.1))
     }
 }
 
