@@ -110,8 +110,8 @@ pub enum SendFault {
         "the grain or its node is overloaded, and the message was not handled; retry with backoff"
     )]
     Overloaded,
-    /// The call sets an argument that its host does not know, so the handler did not run. This ends when
-    /// a deploy has upgraded the host.
+    /// The call sets an argument, or a field inside one, that its host does not know, so the handler did not
+    /// run. This ends when a deploy has upgraded the host.
     #[error("the call sets an argument that its host does not know; retry after the deploy: {0}")]
     UnknownArgument(Arc<str>),
     /// An `http(get)` handler made a broadcast, or called a handler that takes `&mut self` or `&mut Ctx`.
@@ -143,6 +143,13 @@ pub enum NotRouted {
 impl SendFault {
     pub(crate) fn unknown_argument(handler: &str, argument: &str) -> Self {
         Self::UnknownArgument(format!("`{handler}` has no argument `{argument}`").into())
+    }
+
+    pub(crate) fn unknown_field(handler: &str, field: &str) -> Self {
+        let reason = format!(
+            "the arguments of `{handler}` have no field `{field}`; if it was removed, list it in `drop_fields`"
+        );
+        Self::UnknownArgument(reason.into())
     }
 
     /// Returns `true` if the mailbox or send queue was full, so waiting can help.

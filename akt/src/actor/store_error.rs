@@ -58,7 +58,7 @@ pub enum StoreErrorKind {
     /// The store or the actor is configured incorrectly.
     Config,
     /// A stored record has a `version` or an enum variant that this release of the program does not
-    /// know. It is left unchanged.
+    /// know, or an unknown field that the write might lose. It is left unchanged.
     NewerRelease,
     /// An idempotency key was reused with other arguments.
     KeyReused,

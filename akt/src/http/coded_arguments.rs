@@ -7,6 +7,7 @@ use bytes::Bytes;
 
 use crate::wire::inspect::Composite;
 use crate::wire::json::{Field, Fields, Shape, Shapes};
+use crate::wire::with_marks_of;
 
 /// The names of a handler's arguments that contain such a value.
 pub(super) struct CodedArguments(Vec<String>);
@@ -42,12 +43,16 @@ impl CodedArguments {
         else {
             return encoded;
         };
-        for argument in &mut list.fields {
+        let restore = |argument: &crate::wire::inspect::Field<'_>| {
             let is_coded = self.0.iter().any(|name| name == argument.name());
             let mut sent = request.fields.iter();
-            if is_coded && let Some(sent) = sent.find(|sent| sent.shares_name(argument)) {
-                argument.value = sent.value;
-            }
+            let sent = sent.find(|sent| is_coded && sent.shares_name(argument))?;
+            // An older host must still see which fields the call sets.
+            Some(with_marks_of(sent.value, argument.value))
+        };
+        let restored: Vec<_> = list.fields.iter().map(restore).collect();
+        for (argument, sent) in list.fields.iter_mut().zip(&restored) {
+            argument.value = sent.as_deref().unwrap_or(argument.value);
         }
         list.with_call_notes(&[]).into()
     }

@@ -115,7 +115,7 @@ impl FailedCall {
     pub(super) fn with_call(encoded: &Bytes, call: &Bytes) -> Bytes {
         let value = &format::note(call);
         format::rewrite(encoded, |failure, out| match Composite::parse(failure) {
-            Some(failure) => out.extend(failure.with_notes(&[Field { names: CALL, value }])),
+            Some(failure) => out.extend(failure.with_notes(&[Field::new(CALL, value)])),
             None => out.extend(failure),
         })
     }

@@ -18,8 +18,8 @@ use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::inspect::Composite;
 use crate::wire::{
-    AlignedBuffer, Arguments, CodedOrder, EncodeError, Encoding, MethodId, NamedError, NamedReader,
-    NamedWriter, Purpose, Wire,
+    AlignedBuffer, Arguments, CodedOrder, Dropped, EncodeError, Encoding, MethodId, NamedError,
+    NamedReader, NamedWriter, Purpose, UnknownFields, Wire, equal_but_for_marks,
 };
 
 const VERSION: u8 = 1;
@@ -251,11 +251,18 @@ pub(super) fn encode_changed_state(
     before: Option<&Bytes>,
 ) -> Result<Option<Bytes>, StoreError> {
     match write_state(state, Purpose::Storage, None) {
-        Ok(encoded) => Ok((Some(&encoded) != before).then_some(encoded)),
+        Ok(encoded) if before.is_some_and(|before| is_same_value(&encoded, before)) => Ok(None),
+        Ok(encoded) => Ok(Some(encoded)),
         // An initial state need not read back, as long as it is not stored.
         Err(_) if before.is_some() && encode_state(state).ok().as_ref() == before => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Returns `true` if two stored values have the same bytes, apart from the marks of their set fields.
+pub(crate) fn is_same_value(one: &[u8], other: &[u8]) -> bool {
+    let both = one.split_first().zip(other.split_first());
+    both.is_some_and(|(one, other)| one.0 == other.0 && equal_but_for_marks(one.1, other.1))
 }
 
 /// Returns bytes that are equal for equal values, whatever the order of their sets and maps.
@@ -281,6 +288,17 @@ pub(super) fn rewrite(encoded: &[u8], write: impl FnOnce(&[u8], &mut Vec<u8>)) -
     out.push(VERSION);
     write(encoded.get(1..).unwrap_or_default(), &mut out);
     out.into()
+}
+
+/// Returns `encoded` with the `unknown` fields put back, and those that were dropped.
+pub(crate) fn with_unknown_fields(
+    encoded: &[u8],
+    unknown: &mut UnknownFields,
+) -> Result<(Bytes, Dropped), StoreError> {
+    let mut out = vec![VERSION];
+    let dropped = unknown.write(payload(encoded).map_err(rejected)?, &mut out);
+    let dropped = dropped.map_err(|lost| StoreError::new(StoreErrorKind::NewerRelease, lost))?;
+    Ok((out.into(), dropped))
 }
 
 /// Returns the event that records an encoded state, or its deletion.

@@ -32,7 +32,7 @@ pub(crate) fn attach(arguments: &Bytes, notes: &KeyNotes) -> Bytes {
     let request = notes.request.as_ref().map(note);
     let mut fields = Vec::new();
     for (names, value) in [(NOTE, &alias), (REQUEST_NOTE, &request)] {
-        fields.extend(value.as_ref().map(|value| Field { names, value }));
+        fields.extend(value.as_ref().map(|value| Field::new(names, value)));
     }
     if fields.is_empty() {
         return arguments.clone();

@@ -74,35 +74,26 @@ impl KeyRecord {
             .owner
             .map(|owner| format::note(&(owner == Owner::Caller)));
         let mut notes = vec![
-            Field {
-                names: TIME,
-                value: &time,
-            },
-            Field {
-                names: ARGUMENTS,
-                value: &arguments,
-            },
-            Field {
-                names: RETENTION,
-                value: &retention,
-            },
+            Field::new(TIME, &time),
+            Field::new(ARGUMENTS, &arguments),
+            Field::new(RETENTION, &retention),
         ];
-        notes.extend(codecs.as_deref().map(|value| Field {
-            names: CODECS,
-            value,
-        }));
-        notes.extend(renamed.as_deref().map(|value| Field {
-            names: renamed_keys::NOTE,
-            value,
-        }));
-        notes.extend(has_max_age.as_deref().map(|value| Field {
-            names: HAS_MAX_AGE,
-            value,
-        }));
-        notes.extend(is_of_caller.as_deref().map(|value| Field {
-            names: IS_OF_CALLER,
-            value,
-        }));
+        notes.extend(codecs.as_deref().map(|value| Field::new(CODECS, value)));
+        notes.extend(
+            renamed
+                .as_deref()
+                .map(|value| Field::new(renamed_keys::NOTE, value)),
+        );
+        notes.extend(
+            has_max_age
+                .as_deref()
+                .map(|value| Field::new(HAS_MAX_AGE, value)),
+        );
+        notes.extend(
+            is_of_caller
+                .as_deref()
+                .map(|value| Field::new(IS_OF_CALLER, value)),
+        );
         let reply = Composite::result(self.reply.as_deref().unwrap_or(NO_REPLY));
         let reply = Some(Bytes::from(reply.with_notes(&notes)));
         let Ok(data) = format::encode(&(self.number, reply)) else {

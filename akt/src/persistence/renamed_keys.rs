@@ -32,10 +32,7 @@ pub(crate) fn is_marked(response: &[u8]) -> bool {
 #[cfg_attr(not(feature = "encryption"), allow(dead_code))]
 pub(crate) fn with_mark(response: &[u8]) -> Bytes {
     let value = format::note(&true);
-    let note = Field {
-        names: NOTE,
-        value: &value,
-    };
+    let note = Field::new(NOTE, &value);
     Composite::result(response).with_notes(&[note]).into()
 }
 

@@ -182,6 +182,22 @@ fn parse(state: &[u8]) -> Option<Composite<'_>> {
     Composite::parse(format::payload(state).ok()?)
 }
 
+/// Sets the fields to a stored state, and returns those of its fields that they lack.
+fn load_with_unknown(
+    state: &[u8],
+    fields: &mut dyn StoredState,
+) -> Result<Option<Box<UnknownFields>>, StoreError> {
+    let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
+    let mut unknown = format::read(state, load).map_err(|failure| failure.of("state"))?;
+    // A state that cannot be encoded is refused when it is saved.
+    if let Some(unknown) = &mut unknown
+        && let Ok(known) = format::encode_state(fields)
+    {
+        unknown.locate(format::payload(&known).map_err(rejected)?);
+    }
+    Ok(unknown)
+}
+
 /// Why a snapshot was not rebuilt from the events.
 enum RebuildError {
     /// The store failed, so another attempt may succeed.
@@ -281,12 +297,15 @@ impl<'a> Snapshots<'a> {
         };
         self.carried.lock().set_generations(prefixes_in(state));
         if !self.options.has_events {
-            let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
-            let unknown = format::read(state, load).map_err(|failure| failure.of("state"))?;
+            let mut unknown = load_with_unknown(state, fields)?;
             self.check_collections(state, fields)?;
+            if unknown.is_some() {
+                self.warn_of_replaced_field(state, fields);
+                // Each load gives a set another order, and the unknown fields must match the last one.
+                unknown = load_with_unknown(state, fields)?;
+            }
             self.carried.lock().set_unknown(unknown);
             self.carried.lock().origin = Origin::StoredState;
-            self.warn_of_replaced_field(state, fields);
             return Ok(snapshot.event);
         }
 
@@ -424,8 +443,7 @@ impl<'a> Snapshots<'a> {
     fn keep_unknown_fields(&self, state: &[u8], fields: &mut dyn StoredState) -> Vec<String> {
         let has_first_event = matches!(self.carried.lock().origin, Origin::Event(_));
         if !has_first_event || self.options.keep_events != u64::MAX {
-            let load = |bytes: &[u8]| UnknownFields::read(bytes, &mut |input| fields.load(input));
-            let unknown = format::read(state, load).unwrap_or_default();
+            let unknown = load_with_unknown(state, fields).unwrap_or_default();
             self.carried.lock().set_unknown(unknown);
         }
         let unknown = self.carried.lock().unknown_names();
@@ -437,10 +455,7 @@ impl<'a> Snapshots<'a> {
 
     /// Warns once for each kind. The schema check refuses such a change, but does not see durable actors.
     fn warn_of_replaced_field(&self, state: &[u8], fields: &mut dyn StoredState) {
-        let Some(entity) = self
-            .activation
-            .filter(|_| self.carried.lock().has_unknown())
-        else {
+        let Some(entity) = self.activation else {
             return;
         };
         let (_, differences) =
@@ -623,10 +638,8 @@ impl<'a> Snapshots<'a> {
             return Ok(());
         };
         // A rollback ends the activation, and an abort restores a copy, so the fields can be updated already.
-        let mut dropped = None;
-        *state = format::rewrite(state, |value, out| {
-            dropped = Some(unknown.write(value, out))
-        });
+        let (merged, dropped) = format::with_unknown_fields(state, unknown)?;
+        *state = merged;
         drop(carried);
         if state.len() > DURABLE_STATE_BYTES {
             return Err(StoreError::too_large(format!(
@@ -635,7 +648,7 @@ impl<'a> Snapshots<'a> {
                 state.len()
             )));
         }
-        if let Some(dropped) = dropped.filter(|dropped| dropped.count > 0)
+        if dropped.count > 0
             && let Some(entity) = self.activation
         {
             tracing::warn!(

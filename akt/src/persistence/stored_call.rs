@@ -13,7 +13,7 @@ use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{SendFault, WireProtocol};
 use crate::base::limits::DURABLE_RECORD_BYTES;
 use crate::wire::inspect::{Composite, Field};
-use crate::wire::{AlignedBuffer, Arguments, MethodId, Purpose, Wire};
+use crate::wire::{AlignedBuffer, Arguments, MethodId, Purpose, Wire, equal_but_for_marks};
 
 /// The method of a stored call that wraps another, together with the address for its response.
 const REQUEST: MethodId = MethodId::of("akt.durable.request");
@@ -208,10 +208,12 @@ impl StoredCall {
         }
     }
 
-    /// Returns `true` if both call the same handler with the same bytes.
+    /// Returns `true` if both call the same handler with the same arguments.
     pub(super) fn is_same_call(&self, other: &Self) -> bool {
         let arguments = |call: &Self| Composite::parse(&call.body).map(|body| body.with_notes(&[]));
-        self.method == other.method && arguments(self) == arguments(other)
+        let both = arguments(self).zip(arguments(other));
+        self.method == other.method
+            && both.is_some_and(|(one, other)| equal_but_for_marks(&one, &other))
     }
 
     pub(crate) fn encode(self) -> Result<Bytes, StoreError> {
@@ -252,12 +254,7 @@ impl StoredCall {
         ];
         let notes: Vec<_> = notes
             .iter()
-            .filter_map(|(names, value)| {
-                Some(Field {
-                    names,
-                    value: value.as_ref()?,
-                })
-            })
+            .filter_map(|(names, value)| Some(Field::new(names, value.as_ref()?)))
             .collect();
         let body = Composite::parse(&self.body).map(|body| body.with_call_notes(&notes));
         let body = body.ok_or_else(|| rejected("the call's arguments are malformed"))?;

@@ -64,6 +64,9 @@ pub enum TaskErrorKind {
     ResultRefused = 5,
     /// An operator has canceled the task.
     Canceled = 6,
+    /// The task's value sets a field that its type lacks. This is not counted as a failure, so the task waits
+    /// for another release.
+    UnknownField = 7,
 }
 
 impl TaskErrorKind {
@@ -74,6 +77,7 @@ impl TaskErrorKind {
             3 => Self::Crashed,
             4 => Self::Undecodable,
             5 => Self::ResultRefused,
+            7 => Self::UnknownField,
             _ => Self::Failed,
         }
     }
@@ -138,7 +142,8 @@ impl Policy {
             delay = failure
                 .retry_after
                 .unwrap_or_else(|| self.backoff.delay(task.failures, random));
-            task.failures = task.failures.saturating_add(1);
+            let is_counted = failure.kind != TaskErrorKind::UnknownField;
+            task.failures = task.failures.saturating_add(is_counted.into());
         }
         task.crashes = if is_crash {
             task.crashes.saturating_add(1)

@@ -115,7 +115,9 @@ impl<S: Saga> Host<S> {
             // A saga that has continued no longer has its first input.
             if let Some(journal) = self.state.journal()
                 && journal.run == 0
-                && input.into_stored().is_ok_and(|new| new != journal.input)
+                && input
+                    .into_stored()
+                    .is_ok_and(|new| !format::is_same_value(&new, &journal.input))
             {
                 report_reused_id(&ctx.system(), S::NAME, ctx.key::<String>());
             }

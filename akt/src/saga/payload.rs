@@ -9,10 +9,9 @@ use super::obstacle::{Difference, Obstacle};
 use crate::actor::StoreError;
 use crate::persistence::format;
 use crate::system::ActorSystem;
-use crate::wire::inspect::{has_redacted_field, with_compared_names};
 use crate::wire::{
     EncodeError, NamedError, NamedReader, NamedWriter, Purpose, Schema, SchemaWriter,
-    UnknownFields, Wire, check_input, has_check,
+    UnknownFields, Unmarked, Wire, check_input, has_check,
 };
 
 /// A value as its sender encoded it, or the reason why it could not.
@@ -32,6 +31,7 @@ impl Payload {
             // Only the text of an error is sent, so `into_stored` reports an oversized value.
             format::encode_any_size(&mut |out| {
                 out.sorts_maps = true;
+                out.is_input = true;
                 value.encode_named(None, out)
             })
         });
@@ -73,11 +73,8 @@ impl Schema for Payload {
 
     fn put(&self, out: &mut NamedWriter<'_>) {
         match &self.0 {
-            Ok(encoded)
-                if matches!(out.purpose(), Purpose::Comparison(_))
-                    && has_redacted_field(encoded) =>
-            {
-                out.raw(&with_compared_names(encoded));
+            Ok(encoded) if matches!(out.purpose(), Purpose::Comparison(_)) => {
+                out.raw(&Unmarked::COMPARED.of(encoded));
             }
             Ok(encoded) => out.raw(encoded),
             Err(reason) => out.fail(EncodeError::Failed(reason.as_str().into())),
@@ -89,7 +86,7 @@ impl Schema for Payload {
     }
 }
 
-/// Decodes an input or signal. With a `checked` place, one that newer code has sent is refused.
+/// Decodes an input or signal. With a `checked` place, one that sets an unknown field is refused.
 pub(super) fn decode<T: Schema>(
     what: &str,
     stored: &[u8],
@@ -103,8 +100,11 @@ pub(super) fn decode<T: Schema>(
         })
     });
     let unknown = unknown.map_err(|failure| Obstacle::undecodable(what, &failure))?;
-    if let Some((unknown, place)) = unknown.zip(checked) {
-        return Err(Obstacle::unknown_fields(what, &unknown.into_names(), place));
+    let set = unknown.map(|it| it.set_names()).unwrap_or_default();
+    if let Some(place) = checked
+        && !set.is_empty()
+    {
+        return Err(Obstacle::unknown_fields(what, &set, place));
     }
     let Some(value) = value else {
         unreachable!("invariant: a successful read has decoded the value");

@@ -535,6 +535,8 @@ pub struct AlignedBuffer {
     pub(crate) has_coded_order: bool,
     /// Sorts maps and sets for any purpose, so that equal values have equal bytes.
     pub(crate) sorts_maps: bool,
+    /// The value starts work, like the arguments of a call, so its reader needs every field that it sets.
+    pub(crate) is_input: bool,
     pub(crate) causes: Causes,
 }
 
@@ -570,6 +572,7 @@ impl AlignedBuffer {
             purpose: Purpose::Transfer,
             has_coded_order: false,
             sorts_maps: false,
+            is_input: false,
             causes: Causes::None,
         }
     }

@@ -116,12 +116,17 @@ pub trait MessageCodec<T> {
     fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {
         let mut encoded = Vec::new();
         Self::encode(value, &mut encoded)?;
-        if out.purpose() == Purpose::Comparison(CodedOrder::Ignored) {
-            encoded.sort_unstable();
-        }
-        out.bytes(&encoded);
+        put_comparable_bytes(encoded, out);
         Ok(())
     }
+}
+
+/// Writes the output of a codec whose format is unknown, for a comparison.
+pub(crate) fn put_comparable_bytes(mut encoded: Vec<u8>, out: &mut NamedWriter<'_>) {
+    if out.purpose() == Purpose::Comparison(CodedOrder::Ignored) {
+        encoded.sort_unstable();
+    }
+    out.bytes(&encoded);
 }
 
 /// The JSON codec for serde types: `#[message(codec = json)]`. Requires the `json` feature.

@@ -52,6 +52,7 @@ pub use codec::{AlignedBuffer, Encoding, Wire};
 pub(crate) use codec::{
     Causes, CodedOrder, Purpose, WIRE_ALIGN, encode_adapted, encode_adapted_named,
 };
+pub(crate) use coded::put_comparable_bytes;
 pub use coded::{Cbor, CodecError, Json, MessageCodec, Protobuf};
 #[cfg(feature = "cluster")]
 pub(crate) use conversion::NOT_NORMAL;
@@ -75,6 +76,8 @@ pub(crate) use key_shape::key_conflict;
 #[cfg(feature = "persistence")]
 pub(crate) use named::FieldUsage;
 pub(crate) use named::SetArguments;
+#[cfg(feature = "saga")]
+pub(crate) use named::Unmarked;
 pub(crate) use named::differences;
 #[cfg(any(feature = "cluster", feature = "persistence"))]
 pub(crate) use named::inspect;
@@ -82,8 +85,13 @@ pub(crate) use named::inspect;
 pub(crate) use named::is_well_formed;
 #[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
 pub(crate) use named::json;
+#[cfg(feature = "http")]
+pub(crate) use named::with_marks_of;
 #[cfg(feature = "persistence")]
-pub(crate) use named::{UnknownFields, read_metadata, read_noting_missing, write_with_metadata};
+pub(crate) use named::{
+    Dropped, UnknownFields, equal_but_for_marks, read_metadata, read_noting_missing,
+    write_with_metadata,
+};
 pub(crate) use redaction::may_show_redacted;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use schema::Member;

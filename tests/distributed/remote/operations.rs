@@ -141,3 +141,56 @@ async fn a_remote_call_reaches_the_routee_of_its_computed_key() -> TestResult {
     }
     Ok(())
 }
+
+/// Declares a release of an actor that is spawned with these settings.
+macro_rules! importer {
+    ($name:ident, $settings:ty) => {
+        #[actor(remote, name = "test.Importer")]
+        struct $name;
+
+        #[handlers]
+        impl $name {
+            #[handler]
+            pub fn ping(&self) {}
+        }
+
+        impl Spawnable for $name {
+            type Args = $settings;
+        }
+    };
+}
+
+#[message(name = "test.Settings")]
+struct OldSettings {
+    rows: u32,
+}
+
+#[message(name = "test.Settings")]
+struct NewSettings {
+    rows: u32,
+    #[default]
+    dry_run: bool,
+}
+
+importer!(OldImporter, OldSettings);
+importer!(NewImporter, NewSettings);
+
+#[tokio::test]
+async fn spawn_is_refused_only_if_it_sets_an_unknown_field() -> TestResult {
+    let here = node().await?;
+    let there = node().await?;
+    there
+        .remote
+        .register(ActorKind::<OldImporter>::new(|_: &OldSettings| OldImporter));
+    let spawn = |dry_run| {
+        here.remote
+            .spawn::<NewImporter>(there.addr(), NewSettings { rows: 1, dry_run })
+    };
+    let refused = spawn(true).await.map(drop);
+    assert!(
+        matches!(&refused, Err(OperationError::Arguments(reason)) if reason.contains("`dry_run`")),
+        "{refused:?}"
+    );
+    spawn(false).await?.ping().await?;
+    Ok(())
+}

@@ -1,4 +1,4 @@
-//! Calls from an upgraded node to hosts that lack a new argument or a new handler.
+//! Calls from an upgraded node to hosts that lack a new argument, field or handler.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -50,6 +50,11 @@ macro_rules! release {
                 true
             }
 
+            #[handler(message)]
+            pub fn take_memo(&mut self, _memo: Delivery<Memo>) {
+                self.totals.count(false);
+            }
+
             #[handler]
             pub fn totals(&self) -> Totals {
                 self.totals
@@ -75,10 +80,15 @@ macro_rules! release {
 mod old {
     use super::*;
 
+    #[message(name = "Memo")]
+    pub struct Memo {
+        text: String,
+    }
+
     release! {
         {
             #[handler]
-            pub fn charge(&mut self, _amount: u64, _memo: Option<String>) -> Totals {
+            pub fn charge(&mut self, _amount: u64, _memo: Option<Memo>) -> Totals {
                 self.totals.count(false);
                 self.totals
             }
@@ -89,16 +99,31 @@ mod old {
 mod new {
     use super::*;
 
+    #[message(name = "Memo")]
+    #[derive(Clone)]
+    pub struct Memo {
+        text: String,
+        #[default]
+        dry_run: bool,
+    }
+
+    pub fn memo(dry_run: bool) -> Memo {
+        Memo {
+            text: "lunch".to_owned(),
+            dry_run,
+        }
+    }
+
     release! {
         {
             #[handler]
             pub fn charge(
                 &mut self,
                 _amount: u64,
-                _memo: Option<String>,
+                memo: Option<Memo>,
                 #[default(false)] dry_run: bool,
             ) -> Totals {
-                self.totals.count(dry_run);
+                self.totals.count(dry_run || memo.is_some_and(|memo| memo.dry_run));
                 self.totals
             }
         } {
@@ -170,6 +195,8 @@ struct Deploy {
     /// The keys whose cards are on the first node, and those on the others.
     on_new: Vec<u64>,
     on_old: Vec<u64>,
+    /// A dry run is asked for by a field of an argument, instead of by an argument.
+    is_nested: bool,
 }
 
 impl Deploy {
@@ -189,6 +216,7 @@ impl Deploy {
             upgraded,
             on_new: Vec::new(),
             on_old: Vec::new(),
+            is_nested: false,
         };
         deploy.sim.run_for(5 * SECOND);
         for key in 0..KEYS {
@@ -228,7 +256,8 @@ impl Deploy {
     fn call(&mut self, way: Way, key: u64, dry_run: bool) -> Result<(), AskError> {
         let near = self.on_new[0];
         let far = self.on_old[0];
-        self.run(move |node| way.charge(node, key, Partners { near, far }, dry_run))
+        let is_nested = self.is_nested;
+        self.run(move |node| way.charge(node, key, Partners { near, far }, dry_run, is_nested))
     }
 }
 
@@ -262,9 +291,14 @@ impl Way {
         key: u64,
         partners: Partners,
         dry_run: bool,
+        is_nested: bool,
     ) -> Result<(), AskError> {
         let card = node.grain::<Card>(key);
-        let call = card.charge(1, None, dry_run);
+        let call = card.charge(
+            1,
+            is_nested.then(|| new::memo(dry_run)),
+            dry_run && !is_nested,
+        );
         let partner = match self {
             Self::Ask => return call.await.map(drop),
             Self::Tell => return call.tell().map_err(|error| error.fault().clone().into()),
@@ -302,7 +336,18 @@ fn assert_unknown_argument(result: &Result<(), AskError>, case: &str) {
 
 #[test]
 fn call_that_sets_an_unknown_argument_is_refused_until_the_deploy_ends() {
-    let mut deploy = Deploy::start();
+    check_refusals(Deploy::start());
+}
+
+#[test]
+fn call_that_sets_an_unknown_field_is_refused_until_the_deploy_ends() {
+    check_refusals(Deploy {
+        is_nested: true,
+        ..Deploy::start()
+    });
+}
+
+fn check_refusals(mut deploy: Deploy) {
     let key = deploy.on_old[1];
     let ways = Way::ALL.len() as u64;
     for way in Way::ALL {
@@ -331,7 +376,7 @@ fn host_accepts_an_optional_argument_that_it_knows() {
     let key = deploy.on_old[0];
     deploy.run(move |node| async move {
         let card = node.grain::<Card>(key);
-        let charge = || card.charge(1, Some("lunch".to_owned()), false);
+        let charge = || card.charge(1, Some(new::memo(false)), false);
         assert_eq!(charge().await, Ok(totals(1, 0)));
         assert_eq!(charge().idempotency_key("k").await, Ok(totals(2, 0)));
     });
@@ -443,7 +488,7 @@ fn delivery_to_a_new_handler_waits_for_the_deploy() {
     let key = deploy.on_old[0];
     let producer = deploy.run(move |node| async move {
         let card = node.grain::<Card>(key);
-        let producer = Delivery::to(&card).attempts(1);
+        let producer = Delivery::<u64>::to(&card).attempts(1);
         let producer = producer.start(node.system()).await.unwrap();
         producer.send(1_u64).await.unwrap();
         producer
@@ -454,4 +499,25 @@ fn delivery_to_a_new_handler_waits_for_the_deploy() {
     let flushed = deploy.run(move |_| async move { producer.flush().await });
     assert_eq!(flushed, Ok(()));
     assert_eq!(deploy.totals(key).charges, 1);
+}
+
+#[test]
+fn delivery_waits_for_the_deploy_only_if_it_sets_an_unknown_field() {
+    let mut deploy = Deploy::start();
+    let key = deploy.on_old[0];
+    let producer = deploy.run(move |node| async move {
+        let card = node.grain::<Card>(key);
+        let producer = Delivery::<new::Memo>::to(&card).attempts(1);
+        let producer = producer.start(node.system()).await.unwrap();
+        producer.send(new::memo(false)).await.unwrap();
+        producer.send(new::memo(true)).await.unwrap();
+        producer
+    });
+    deploy.sim.run_for(5 * SECOND);
+    assert_eq!(deploy.totals(key).charges, 1);
+
+    deploy.finish();
+    let flushed = deploy.run(move |_| async move { producer.flush().await });
+    assert_eq!(flushed, Ok(()));
+    assert_eq!(deploy.totals(key).charges, 2);
 }

@@ -22,12 +22,24 @@ use crate::http::socket::fixtures::{Page, assert_error, subscribe};
 mod hosted {
     use super::*;
 
+    #[message(name = "Payment")]
+    pub struct Payment {
+        #[message(codec = json)]
+        tags: Vec<String>,
+    }
+
     #[grain(key = u8, name = "Card", durable)]
     #[derive(Default)]
     pub struct Card(u64);
 
     #[handlers]
     impl Card {
+        #[handler]
+        pub fn pay(&mut self, payments: Vec<Payment>) -> u64 {
+            self.0 += payments.len() as u64;
+            self.0
+        }
+
         #[handler]
         pub fn charge(&mut self, amount: u64) -> u64 {
             self.0 += amount;
@@ -73,12 +85,26 @@ mod hosted {
 mod served {
     use super::*;
 
+    /// Its JSON value makes the gateway pass the request's own encoding on.
+    #[message(name = "Payment")]
+    pub struct Payment {
+        #[message(codec = json)]
+        tags: Vec<String>,
+        #[default]
+        dry_run: bool,
+    }
+
     #[grain(key = u8, name = "Card", durable)]
     #[derive(Default)]
     pub struct Card {}
 
     #[handlers]
     impl Card {
+        #[handler(http)]
+        pub fn pay(&mut self, payments: Vec<Payment>) -> u64 {
+            payments.len() as u64
+        }
+
         #[handler(http)]
         pub fn charge(&mut self, amount: u64, #[default(false)] dry_run: bool) -> u64 {
             amount + u64::from(dry_run)
@@ -191,6 +217,19 @@ fn unknown_argument_is_unavailable() {
         }
         assert_eq!(card.charge(1, false).await, Ok(4));
     });
+}
+
+#[test]
+fn unknown_field_is_unavailable_only_if_it_is_set() {
+    let cluster = Cluster::start(bare());
+    for (headers, total) in KEYED.into_iter().zip(["1", "2"]) {
+        let pay = |dry_run: bool| {
+            let input = json!({ "payments": [{ "tags": ["a"], "dry_run": dry_run }] });
+            cluster.gateway.post_with("/Card/1/pay", headers, input)
+        };
+        problem(&pay(true), 503, "not-delivered");
+        assert_eq!(reply(pay(false)), total);
+    }
 }
 
 #[test]

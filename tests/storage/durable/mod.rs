@@ -67,6 +67,7 @@ mod restore;
 mod retries;
 mod retryable_errors;
 mod schema_lock;
+mod set_fields;
 mod sharing;
 mod snapshots;
 mod sqlite_urls;

@@ -25,16 +25,27 @@ macro_rules! cart {
             }
         }
 
-        /// Returns the number of fields that the save dropped with a warning.
+        /// Returns the number of fields that the save dropped with a warning, or `None` if it was refused.
+        pub async fn try_edit(
+            store: &(impl Into<akt::persistence::StoreSource> + Clone),
+            edit: impl FnOnce(&mut Cart) + Send + 'static,
+        ) -> Option<u64> {
+            let (node, cart) = deploy::<Cart>(store).await;
+            let result = cart.edit(Box::new(|cart, _| edit(cart))).await;
+            let dropped = mismatches(&node, "dropped");
+            node.shutdown().await;
+            if result.is_ok() {
+                return Some(dropped);
+            }
+            assert_eq!(kind(result), NewerRelease);
+            None
+        }
+
         pub async fn edit(
             store: &(impl Into<akt::persistence::StoreSource> + Clone),
             edit: impl FnOnce(&mut Cart) + Send + 'static,
         ) -> u64 {
-            let (node, cart) = deploy::<Cart>(store).await;
-            cart.edit(Box::new(|cart, _| edit(cart))).await.unwrap();
-            let dropped = mismatches(&node, "dropped");
-            node.shutdown().await;
-            dropped
+            try_edit(store, edit).await.expect("the save is accepted")
         }
     };
 }
@@ -268,49 +279,78 @@ async fn removed_values_take_their_fields_with_them() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn list_elements_keep_their_fields_unless_ambiguous() {
+async fn ambiguous_change_of_a_list_is_refused_only_if_a_field_is_set() {
+    const SET: &[(u32, u32)] = &[(1, 10), (1, 20), (2, 30)];
     struct Case {
         change: fn(&mut Vec<old::Item>),
-        expected: &'static [(u32, u32)],
-        dropped: u64,
+        /// `None` if the change is refused.
+        expected: Option<&'static [(u32, u32)]>,
     }
     let cases = [
         // Editing the first and the last element gives the same list.
         Case {
             change: |list| list.reverse(),
-            expected: &[(2, 0), (1, 0), (1, 0)],
-            dropped: 3,
+            expected: None,
         },
         Case {
             change: |list| list.push(old::Item(1)),
-            expected: &[(1, 10), (1, 20), (2, 30), (1, 0)],
-            dropped: 0,
+            expected: Some(&[(1, 10), (1, 20), (2, 30), (1, 0)]),
         },
+        // Replacing the element gives the same list.
         Case {
             change: |list| list[2].0 = 3,
-            expected: &[(1, 10), (1, 20), (3, 0)],
-            dropped: 1,
+            expected: None,
         },
         // Either of the equal elements may be the one that is left.
         Case {
             change: |list| list.dedup(),
-            expected: &[(1, 0), (2, 30)],
-            dropped: 2,
+            expected: None,
+        },
+        // The element may have been changed, and put back.
+        Case {
+            change: |list| {
+                list.pop();
+                list.insert(0, old::Item(3));
+            },
+            expected: None,
         },
     ];
-    for case in cases {
+    for (index, Case { change, expected }) in cases.into_iter().enumerate() {
         let store = MemoryStore::new();
-        new::edit(&store, |cart| {
-            cart.list = items(&[(1, 10), (1, 20), (2, 30)])
-        })
-        .await;
-        let dropped = old::edit(&store, move |cart| (case.change)(&mut cart.list)).await;
-        assert_eq!(dropped, case.dropped, "{:?}", case.expected);
+        new::edit(&store, |cart| cart.list = items(SET)).await;
+        let result = old::try_edit(&store, move |cart| change(&mut cart.list)).await;
+        assert_eq!(result, expected.map(|_| 0), "case {index}");
         new::edit(&store, move |cart| {
-            assert_eq!(cart.list, items(case.expected))
+            assert_eq!(cart.list, items(expected.unwrap_or(SET)));
+            cart.list.iter_mut().for_each(|item| item.1 = 0);
         })
         .await;
+        old::edit(&store, move |cart| change(&mut cart.list)).await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn move_is_refused_only_if_it_is_ambiguous() {
+    let take = |cart: &mut old::Cart| cart.boxed = cart.map.remove(&0).map(Box::new);
+    let store = MemoryStore::new();
+    new::edit(&store, |cart| {
+        cart.map = [(0, new::Item(1, 10)), (1, new::Item(1, 20))].into();
+    })
+    .await;
+    let take_both = move |cart: &mut old::Cart| {
+        take(cart);
+        cart.map.clear();
+    };
+    assert_eq!(old::try_edit(&store, take_both).await, None);
+    assert_eq!(old::try_edit(&store, take).await, Some(0));
+    // The value that is overwritten has fields too.
+    let overwrite = |cart: &mut old::Cart| cart.item = cart.map.remove(&1).unwrap();
+    assert_eq!(old::try_edit(&store, overwrite).await, None);
+    new::edit(&store, |cart| {
+        assert_eq!(cart.boxed, Some(Box::new(new::Item(1, 10))));
+        assert_eq!(cart.map, HashMap::from([(1, new::Item(1, 20))]));
+    })
+    .await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -321,11 +361,12 @@ async fn changed_codec_value_is_counted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_that_become_equal_are_counted() {
+async fn keys_that_become_equal_refuse_the_write() {
     let store = MemoryStore::new();
     let keys = [(new::Item(1, 1), 0), (new::Item(1, 2), 0)];
     new::edit(&store, |cart| cart.keys = keys.into()).await;
-    assert_eq!(old::edit(&store, |_| ()).await, 1);
+    assert_eq!(old::try_edit(&store, |cart| cart.visits = 1).await, None);
+    new::edit(&store, |cart| assert_eq!(cart.keys.len(), 2)).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -381,4 +422,50 @@ async fn recorded_changes_include_unknown_fields() {
     let mut changes: Vec<_> = history.try_collect().await.unwrap();
     let cart = changes.pop().unwrap().value.unwrap();
     assert_eq!((cart.views, cart.points), (1, 40));
+}
+
+/// Declares a release of an event-sourced kind whose snapshots are the only copy of its list.
+macro_rules! trimmed {
+    ($name:ident, $release:ident, |$id:ident| $item:expr) => {
+        #[grain(key = String, name = "Tally", durable(events = u32, snapshot_every = 1, keep_events = 0))]
+        #[derive(Default)]
+        struct $name {
+            list: Vec<$release::Item>,
+        }
+
+        #[handlers]
+        impl $name {
+            #[handler]
+            pub fn set(&self, id: u32, ctx: &mut Ctx<Self>) {
+                ctx.emit(id);
+            }
+
+            #[handler]
+            pub fn list(&self) -> Vec<$release::Item> {
+                self.list.clone()
+            }
+
+            #[on(event)]
+            fn apply(&mut self, $id: u32) {
+                match self.list.first_mut() {
+                    Some(item) => item.0 = $id,
+                    None => self.list.push($item),
+                }
+            }
+        }
+    };
+}
+
+trimmed!(OldTrimmed, old, |id| old::Item(id));
+trimmed!(NewTrimmed, new, |id| new::Item(id, 10));
+
+#[tokio::test(start_paused = true)]
+async fn snapshot_that_would_lose_a_set_field_is_skipped() {
+    let store = MemoryStore::new();
+    let (_node, tally) = deploy::<NewTrimmed>(&store).await;
+    tally.set(1).await.unwrap();
+    let (_node, tally) = deploy::<OldTrimmed>(&store).await;
+    tally.set(2).await.unwrap();
+    let (_node, tally) = deploy::<NewTrimmed>(&store).await;
+    assert_eq!(tally.list().await, Ok(items(&[(2, 10)])));
 }

@@ -230,10 +230,16 @@ fn put(model: &Message, fields: &[Field]) -> TokenStream {
         let name = field.names();
         let local = local(index);
         let part = part(model, field);
+        // A skipped field has no value that could be set, and its default may be expensive.
+        let default = if field.is_skipped {
+            quote!(::core::option::Option::None)
+        } else {
+            default_function(model, field)
+        };
         if field.serde.is_never_served {
-            return quote!(#conditions __parts.unserved_part(#name, #local, #part););
+            return quote!(#conditions __parts.unserved_field(#name, #local, #default, #part););
         }
-        quote!(#conditions __parts.part(#name, #local, #part);)
+        quote!(#conditions __parts.field(#name, #local, #default, #part);)
     });
     quote!(#(#put)*)
 }
@@ -263,9 +269,16 @@ fn taken(model: &Message, fields: &[Field]) -> TokenStream {
 }
 
 fn take(model: &Message, field: &Field) -> TokenStream {
-    let akt = &model.akt;
     let name = field.names();
-    let default = match &field.default {
+    let default = default_function(model, field);
+    let part = reading_part(model, field);
+    quote!(__parts.part(#name, #default, #part)?)
+}
+
+/// Generates the `Option` of the function that returns the field's declared default.
+fn default_function(model: &Message, field: &Field) -> TokenStream {
+    let akt = &model.akt;
+    match &field.default {
         None => quote!(::core::option::Option::None),
         Some(FieldDefault::OfType) => {
             // Report a missing `Default` impl at the field's type.
@@ -279,9 +292,7 @@ fn take(model: &Message, field: &Field) -> TokenStream {
             let ty = &field.ty;
             quote!(::core::option::Option::Some(|| -> #ty { #value }))
         }
-    };
-    let part = reading_part(model, field);
-    quote!(__parts.part(#name, #default, #part)?)
+    }
 }
 
 /// Like [`part`], but lets a durable map also read a plain one.

@@ -289,11 +289,18 @@ where
             .structure(
                 1,
                 |__parts| {
-                    __parts.part("id", __part0, ::akt::__private::part_of::<u32>());
                     __parts
-                        .part(
+                        .field(
+                            "id",
+                            __part0,
+                            ::core::option::Option::None,
+                            ::akt::__private::part_of::<u32>(),
+                        );
+                    __parts
+                        .field(
                             "value",
                             __part1,
+                            ::core::option::Option::None,
                             ::akt::__private::part_by::<
                                 <T as ::akt::__private::ViaCodec<
                                     ::akt::__private::Probed<

@@ -156,9 +156,10 @@ impl ::akt::__private::Schema for Shape {
                         "Circle",
                         |__parts| {
                             __parts
-                                .part(
+                                .field(
                                     "0",
                                     __part0,
+                                    ::core::option::Option::None,
                                     ::akt::__private::part_by::<
                                         ::akt::__private::Directly<{ __ShapeTravels }>,
                                         u32,
@@ -175,9 +176,10 @@ impl ::akt::__private::Schema for Shape {
                         "Square",
                         |__parts| {
                             __parts
-                                .part(
+                                .field(
                                     "side",
                                     __part0,
+                                    ::core::option::Option::None,
                                     ::akt::__private::part_by::<
                                         ::akt::__private::Directly<{ __ShapeTravels }>,
                                         u32,
@@ -387,9 +389,10 @@ impl ::akt::__private::Schema for Place {
                         "Counter",
                         |__parts| {
                             __parts
-                                .part(
+                                .field(
                                     "town",
                                     __part0,
+                                    ::core::option::Option::None,
                                     ::akt::__private::part_by::<
                                         ::akt::__private::Directly<{ __PlaceTravels }>,
                                         String,
@@ -406,9 +409,10 @@ impl ::akt::__private::Schema for Place {
                         "Machine",
                         |__parts| {
                             __parts
-                                .part(
+                                .field(
                                     "0",
                                     __part0,
+                                    ::core::option::Option::None,
                                     ::akt::__private::part_by::<
                                         <SystemTime as ::akt::__private::StandIn<
                                             ::akt::__private::Leaf<

@@ -195,36 +195,44 @@ impl ::akt::__private::Schema for Transfer {
                 3,
                 |__parts| {
                     __parts
-                        .part(
+                        .field(
                             "from",
                             __part0,
+                            ::core::option::Option::None,
                             ::akt::__private::part_by::<
                                 ::akt::__private::Directly<{ __TransferTravels }>,
                                 u64,
                             >(),
                         );
                     __parts
-                        .part(
+                        .field(
                             "amount|sum|value",
                             __part1,
+                            ::core::option::Option::None,
                             ::akt::__private::part_by::<
                                 ::akt::__private::Directly<{ __TransferTravels }>,
                                 u64,
                             >(),
                         );
                     __parts
-                        .part(
+                        .field(
                             "by",
                             __part2,
+                            ::core::option::Option::Some(|| -> String {
+                                ::akt::__private::text("web")
+                            }),
                             ::akt::__private::part_by::<
                                 ::akt::__private::Directly<{ __TransferTravels }>,
                                 String,
                             >(),
                         );
                     __parts
-                        .part(
+                        .field(
                             "at",
                             __part3,
+                            ::core::option::Option::Some(
+                                ::akt::__private::std::default::Default::default,
+                            ),
                             ::akt::__private::part_by::<
                                 <Option<
                                     SystemTime,
@@ -462,18 +470,20 @@ impl ::akt::__private::Schema for Kind {
                         "Food",
                         |__parts| {
                             __parts
-                                .part(
+                                .field(
                                     "cold",
                                     __part0,
+                                    ::core::option::Option::Some(|| -> bool { true }),
                                     ::akt::__private::part_by::<
                                         ::akt::__private::Directly<{ __KindTravels }>,
                                         bool,
                                     >(),
                                 );
                             __parts
-                                .part(
+                                .field(
                                     "lasts|days",
                                     __part1,
+                                    ::core::option::Option::None,
                                     ::akt::__private::part_by::<
                                         ::akt::__private::Directly<{ __KindTravels }>,
                                         u8,

@@ -112,7 +112,13 @@ where
             .structure(
                 1,
                 |__parts| {
-                    __parts.part("body", __part0, ::akt::__private::part_of::<[T; N]>());
+                    __parts
+                        .field(
+                            "body",
+                            __part0,
+                            ::core::option::Option::None,
+                            ::akt::__private::part_of::<[T; N]>(),
+                        );
                 },
             );
     }
@@ -236,7 +242,13 @@ impl<const N: usize> ::akt::__private::Schema for Code<N> {
             .structure(
                 1,
                 |__parts| {
-                    __parts.part("0", __part0, ::akt::__private::part_of::<[u8; N]>());
+                    __parts
+                        .field(
+                            "0",
+                            __part0,
+                            ::core::option::Option::None,
+                            ::akt::__private::part_of::<[u8; N]>(),
+                        );
                 },
             );
     }
@@ -329,21 +341,24 @@ where
                 1,
                 |__parts| {
                     __parts
-                        .part(
+                        .field(
                             "map",
                             __part0,
+                            ::core::option::Option::None,
                             ::akt::__private::part_of::<HashMap<K, Vec<V>>>(),
                         );
                     __parts
-                        .part(
+                        .field(
                             "set",
                             __part1,
+                            ::core::option::Option::None,
                             ::akt::__private::part_of::<BTreeSet<(K, u8)>>(),
                         );
                     __parts
-                        .part(
+                        .field(
                             "of",
                             __part2,
+                            ::core::option::Option::None,
                             ::akt::__private::part_of::<PhantomData<O>>(),
                         );
                 },

@@ -160,9 +160,10 @@ impl ::akt::__private::Schema for Expr {
                         "Number",
                         |__parts| {
                             __parts
-                                .part(
+                                .field(
                                     "0",
                                     __part0,
+                                    ::core::option::Option::None,
                                     ::akt::__private::part_by::<
                                         ::akt::__private::Directly<{ __ExprTravels }>,
                                         i64,
@@ -178,18 +179,20 @@ impl ::akt::__private::Schema for Expr {
                         "Sum",
                         |__parts| {
                             __parts
-                                .part(
+                                .field(
                                     "0",
                                     __part0,
+                                    ::core::option::Option::None,
                                     ::akt::__private::part_by::<
                                         ::akt::__private::Directly<{ __ExprTravels }>,
                                         Box<Expr>,
                                     >(),
                                 );
                             __parts
-                                .part(
+                                .field(
                                     "1",
                                     __part1,
+                                    ::core::option::Option::None,
                                     ::akt::__private::part_by::<
                                         ::akt::__private::Directly<{ __ExprTravels }>,
                                         Box<Expr>,

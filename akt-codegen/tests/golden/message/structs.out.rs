@@ -137,9 +137,10 @@ impl ::akt::__private::Schema for Transfer {
                 1,
                 |__parts| {
                     __parts
-                        .part(
+                        .field(
                             "to",
                             __part0,
+                            ::core::option::Option::None,
                             ::akt::__private::part_by::<
                                 ::akt::__private::Directly<{ __TransferTravels }>,
                                 AccountId,
@@ -147,9 +148,10 @@ impl ::akt::__private::Schema for Transfer {
                         );
                     #[cfg(feature = "notes")]
                     __parts
-                        .part(
+                        .field(
                             "type",
                             __part1,
+                            ::core::option::Option::None,
                             ::akt::__private::part_by::<
                                 ::akt::__private::Directly<{ __TransferTravels }>,
                                 Option<String>,
@@ -319,18 +321,20 @@ impl other::__private::Schema for Pair {
                 1,
                 |__parts| {
                     __parts
-                        .part(
+                        .field(
                             "0",
                             __part0,
+                            ::core::option::Option::None,
                             other::__private::part_by::<
                                 other::__private::Directly<{ __PairTravels }>,
                                 u64,
                             >(),
                         );
                     __parts
-                        .part(
+                        .field(
                             "1",
                             __part1,
+                            ::core::option::Option::None,
                             other::__private::part_by::<
                                 other::__private::Directly<{ __PairTravels }>,
                                 [u8; 4],
@@ -556,9 +560,10 @@ impl ::akt::__private::Schema for Rows {
                 1,
                 |__parts| {
                     __parts
-                        .part(
+                        .field(
                             "0",
                             __part0,
+                            ::core::option::Option::None,
                             ::akt::__private::part_by::<
                                 ::akt::__private::Directly<{ __RowsTravels }>,
                                 Vec<u32>,

@@ -28,6 +28,7 @@ use crate::actor::traits::{Actor, Protocol};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::wire;
+use crate::wire::differences::SkippedSetField;
 use crate::wire::{
     AlignedBuffer, Arguments, DecodeError, EncodeError, Encoding, Method, MethodId, NamedError,
     SchemaWriter, Wire,
@@ -549,10 +550,8 @@ impl InboundCall {
         T: Send + 'static,
         E: Send + 'static,
     {
-        if self.form == Encoding::Named
-            && self.checks_arguments
-            && let Some(unknown) = UnknownArgument::find(&self.body, method)
-        {
+        let is_checked = self.form == Encoding::Named && self.checks_arguments;
+        if is_checked && let Some(unknown) = UnknownArgument::find(&self.body, method) {
             return Err(self.with_unknown_argument(unknown));
         }
         let ours = method_fingerprint::<R, A, T, E>(method);
@@ -561,7 +560,15 @@ impl InboundCall {
         if form == Encoding::Archived && ours != self.fingerprint {
             return Err(self.undecodable(Signature { method, types }, ours, None));
         }
-        let arguments = match <R as Codec<A>>::open(&self.body, form, &method.arguments) {
+        let search = is_checked.then(SkippedSetField::search);
+        let opened = <R as Codec<A>>::open(&self.body, form, &method.arguments);
+        // After a failure, the skipped fields include those that were not reached.
+        if let Some(field) = search.and_then(SkippedSetField::finish)
+            && opened.is_ok()
+        {
+            return Err(self.with_unknown_argument(UnknownArgument::field(&field, method)));
+        }
+        let arguments = match opened {
             Ok(arguments) => arguments,
             Err(error) => {
                 return Err(self.undecodable(Signature { method, types }, ours, Some(error)));

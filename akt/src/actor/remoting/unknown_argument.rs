@@ -1,4 +1,5 @@
-//! Finds and reports an argument that a call sets and its handler lacks. The host refuses such a call.
+//! Finds and reports an argument, or a field inside one, that a call sets and its handler lacks.
+//! The host refuses such a call.
 
 use crate::actor::cell::Base;
 use crate::actor::error::SendFault;
@@ -7,7 +8,8 @@ use crate::wire::{Method, SetArguments};
 
 pub(super) struct UnknownArgument {
     handler: &'static str,
-    argument: String,
+    name: String,
+    is_field: bool,
 }
 
 impl UnknownArgument {
@@ -16,12 +18,25 @@ impl UnknownArgument {
         let argument = SetArguments::read(body)?.first_unknown(&method.arguments)?;
         Some(Self {
             handler: method.name,
-            argument: Sanitized(&argument).to_string(),
+            name: Sanitized(&argument).to_string(),
+            is_field: false,
         })
     }
 
+    pub(super) fn field(name: &str, method: &Method) -> Self {
+        Self {
+            handler: method.name,
+            name: Sanitized(&name).to_string(),
+            is_field: true,
+        }
+    }
+
     pub(super) fn fault(&self) -> SendFault {
-        SendFault::unknown_argument(self.handler, &self.argument)
+        if self.is_field {
+            SendFault::unknown_field(self.handler, &self.name)
+        } else {
+            SendFault::unknown_argument(self.handler, &self.name)
+        }
     }
 
     /// Logs the first refusal for each handler.
@@ -34,7 +49,7 @@ impl UnknownArgument {
         {
             tracing::warn!(
                 handler,
-                argument = self.argument,
+                argument = self.name,
                 "refusing calls that set an argument which this release does not know"
             );
         }

@@ -512,13 +512,29 @@ impl Attempt {
         })
     }
 
+    /// Fails if the task sets one of them, since it would then do other work than was asked for.
     pub(super) fn find_unknown_fields(
         &self,
         input: &[u8],
         mut read: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Failure> {
         let unknown = format::read(input, |value| UnknownFields::read(value, &mut read));
-        *self.unknown.lock() = unknown.map_err(|failure| failure.to_string())?;
+        let unknown = unknown.map_err(|error| Failure::new(TaskErrorKind::Undecodable, &error))?;
+        let set = unknown
+            .as_ref()
+            .map(|it| it.set_names())
+            .unwrap_or_default();
+        if !set.is_empty() {
+            let reason = format!(
+                "the task sets fields that this release does not know, {set:?}; it waits for a release \
+                 that has them or names them in `drop_fields`"
+            );
+            return Err(Failure {
+                retry_after: Some(TASK_CHECK_INTERVAL),
+                ..Failure::new(TaskErrorKind::UnknownField, &reason)
+            });
+        }
+        *self.unknown.lock() = unknown;
         Ok(())
     }
 
@@ -527,8 +543,7 @@ impl Attempt {
         let Some(mut unknown) = self.unknown.lock().clone() else {
             return Ok(input);
         };
-        let mut merged = Vec::new();
-        let dropped = unknown.write(payload(&input).map_err(format::rejected)?, &mut merged);
+        let (merged, dropped) = format::with_unknown_fields(&input, &mut unknown)?;
         if merged.len() > DURABLE_RECORD_BYTES {
             return Err(StoreError::too_large(format!(
                 "checkpoint too large with the fields of another release ({} bytes, limit {DURABLE_RECORD_BYTES}); \
@@ -546,7 +561,7 @@ impl Attempt {
                 .count(Measure::STATE_MISMATCH, "dropped", dropped.count);
         }
         *self.unknown.lock() = Some(unknown);
-        Ok(format::from_payload(&merged))
+        Ok(merged)
     }
 
     fn report(&self, action: Action) -> Bytes {

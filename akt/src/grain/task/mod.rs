@@ -519,9 +519,7 @@ fn run<T: Task>(attempt: Arc<Attempt>, stored: StoredTask) -> BoxFuture<'static,
     Box::pin(async move {
         let undecodable = |error: String| Failure::new(TaskErrorKind::Undecodable, &error);
         let task: T = format::decode(&stored.input).map_err(undecodable)?;
-        attempt
-            .find_unknown_fields(&stored.input, T::check_named)
-            .map_err(undecodable)?;
+        attempt.find_unknown_fields(&stored.input, T::check_named)?;
         let owner = owner_of::<T>(attempt.system(), &attempt.entity).map_err(undecodable)?;
         let restart = (attempt.id.number > 1).then(|| task.on_restart(&owner));
         if let Some(restart) = restart.flatten() {

@@ -10,8 +10,8 @@ use crate::base::panic::Contained;
 use crate::pattern::delivery::{Delivery, DeliveryId};
 use crate::wire::{
     AlignedBuffer, ArchivedCoded, CodecError, Coded, CodedResolver, MessageCodec, NamedError,
-    NamedReader, NamedWriter, Purpose, Schema, SchemaWriter, Wire, put_coded, resolve_coded,
-    serialize_coded, take_coded,
+    NamedReader, NamedWriter, Purpose, Schema, SchemaWriter, Wire, put_coded, put_comparable_bytes,
+    resolve_coded, serialize_coded, take_coded,
 };
 
 /// The producer, log, sequence number, attempt and message.
@@ -21,11 +21,15 @@ type Parts = (String, u64, u64, u32, Vec<u8>);
 #[derive(Debug)]
 pub struct DeliveryCodec;
 
-impl<M: Schema + Sync> MessageCodec<Delivery<M>> for DeliveryCodec {
-    const NAME: &'static str = "delivery";
-
-    fn encode(delivery: &Delivery<M>, out: &mut Vec<u8>) -> Result<(), CodecError> {
+impl DeliveryCodec {
+    /// With `is_input`, a consumer can tell which fields the message sets.
+    fn write<M: Schema + Sync>(
+        delivery: &Delivery<M>,
+        is_input: bool,
+        out: &mut Vec<u8>,
+    ) -> Result<(), CodecError> {
         let mut buffer = AlignedBuffer::new();
+        buffer.is_input = is_input;
         let id = delivery.id();
         M::encode_named(delivery, None, &mut buffer)?;
         let parts: Parts = (
@@ -38,6 +42,22 @@ impl<M: Schema + Sync> MessageCodec<Delivery<M>> for DeliveryCodec {
         buffer.clear();
         parts.encode(&mut buffer)?;
         out.extend_from_slice(buffer.as_slice());
+        Ok(())
+    }
+}
+
+impl<M: Schema + Sync> MessageCodec<Delivery<M>> for DeliveryCodec {
+    const NAME: &'static str = "delivery";
+
+    fn encode(delivery: &Delivery<M>, out: &mut Vec<u8>) -> Result<(), CodecError> {
+        Self::write(delivery, true, out)
+    }
+
+    /// Stored idempotency keys have hashes of messages without marks.
+    fn put_comparable(delivery: &Delivery<M>, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {
+        let mut encoded = Vec::new();
+        Self::write(delivery, false, &mut encoded)?;
+        put_comparable_bytes(encoded, out);
         Ok(())
     }
 

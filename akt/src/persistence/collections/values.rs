@@ -10,7 +10,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::OrderedKey;
 use crate::persistence::format;
 use crate::persistence::ordered::layout;
-use crate::wire::{EntryValue, NamedError, NamedReader, UnknownFields, Wire};
+use crate::wire::{EntryValue, UnknownFields, Wire};
 
 const ENTRY: &str = "collection entry";
 
@@ -59,25 +59,26 @@ fn decode_entry<K: OrderedKey, V: EntryValue>(entry: &Entry) -> Result<(K, V), S
     Ok((key, decode(&entry.value)?))
 }
 
-/// Adds the fields of `old` that `read` does not know to the value that replaces it.
-fn keep_unknown_fields(
-    old: &[u8],
-    new: Bytes,
-    mut read: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
-) -> Bytes {
-    let unknown = format::read(old, |value| UnknownFields::read(value, &mut read));
+/// Adds the fields of `old` that `V` does not know to the value that replaces it.
+fn keep_unknown_fields<V: Wire>(old: &[u8], new: Bytes) -> Result<Bytes, StoreError> {
+    let unknown = format::read(old, |value| UnknownFields::read(value, &mut V::check_named));
     let Ok(Some(mut unknown)) = unknown else {
-        return new;
+        return Ok(new);
     };
-    format::rewrite(&new, |value, out| {
-        let dropped = unknown.write(value, out);
-        if dropped.count > 0 {
-            tracing::warn!(
-                fields = ?dropped.names,
-                "dropping fields of a collection entry that this release does not know, because the values that held them changed"
-            );
-        }
-    })
+    let known = format::read(old, V::decode_stored).map_err(|failure| failure.of(ENTRY))?;
+    merge(&mut unknown, &format::encode_record(&known, None)?, &new)
+}
+
+fn merge(unknown: &mut UnknownFields, known: &[u8], new: &[u8]) -> Result<Bytes, StoreError> {
+    unknown.locate(format::payload(known).map_err(format::rejected)?);
+    let (merged, dropped) = format::with_unknown_fields(new, unknown)?;
+    if dropped.count > 0 {
+        tracing::warn!(
+            fields = ?dropped.names,
+            "dropping fields of a collection entry that this release does not know, because the values that held them changed"
+        );
+    }
+    Ok(merged)
 }
 
 pub(super) async fn get<V: EntryValue>(raw: &RawCollection, key: &Bytes) -> Option<V> {
@@ -96,7 +97,7 @@ pub(super) async fn replace<V: EntryValue>(
     let mut previous = None;
     if let Some(old) = old {
         previous = Some(or_cancel(decode::<V>(&old)).await);
-        new = new.map(|new| keep_unknown_fields(&old, new, <V::Stored as Wire>::check_named));
+        new = new.and_then(|new| keep_unknown_fields::<V::Stored>(&old, new));
     }
     raw.insert(key, new, previous.is_none());
     previous

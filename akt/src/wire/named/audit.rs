@@ -5,8 +5,10 @@
 use core::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, HashMap, HashSet};
 
+use super::marks::Unmarked;
 use super::names::present;
-use super::{METADATA_PREFIX, NamedWriter};
+use super::value::Value;
+use super::{METADATA_PREFIX, NamedWriter, split_options};
 use crate::base::identity::LocalHash;
 use crate::wire::{AlignedBuffer, Schema};
 
@@ -29,9 +31,48 @@ impl Digest {
         Self(LocalHash::of(encoded))
     }
 
+    /// Hashes a value in the named encoding, whatever its marks and the order of its maps.
+    pub(super) fn of_encoded(value: &[u8]) -> Self {
+        Self::of(&Unmarked::SORTED.of(value))
+    }
+}
+
+/// The digests by which an element of a list is recognized.
+#[derive(Debug, Clone, PartialEq)]
+pub(super) struct Outline {
+    pub(super) whole: Digest,
+    /// One for each field of a struct, variant or tuple that has several. A newtype has those of its content.
+    pub(super) fields: Vec<Digest>,
+}
+
+impl Outline {
+    pub(super) fn of(value: &[u8]) -> Self {
+        let value = Unmarked::SORTED.of(value);
+        // Equal values in different fields or variants must have different digests.
+        let mut path = Vec::new();
+        let mut parts = vec![value.as_slice()];
+        while let [only] = *parts.as_slice() {
+            parts = match Value::parse(split_options(only).1) {
+                Value::Record(record) => {
+                    path.extend_from_slice(record.head);
+                    record.fields.iter().map(|field| field.value).collect()
+                }
+                Value::List(values) => values,
+                Value::Map(_) | Value::Bytes(_) | Value::Other => Vec::new(),
+            };
+        }
+        let digest = |(index, part): (usize, &[u8])| {
+            Digest::of(&[path.as_slice(), &index.to_le_bytes(), part].concat())
+        };
+        Self {
+            whole: Digest::of(&value),
+            fields: parts.into_iter().enumerate().map(digest).collect(),
+        }
+    }
+
     pub(super) fn of_value<T: Schema>(value: &T) -> Self {
         let mut out = AlignedBuffer::new();
-        // A value that fails to encode cannot be saved either, so its digest is never used.
+        // A value that fails to encode cannot be saved either, so its outline is never used.
         value.put(&mut NamedWriter::new(&mut out, None));
         Self::of(out.as_slice())
     }
@@ -59,7 +100,7 @@ pub(super) struct Details {
     /// The values of the fields that `drop_fields` names.
     pub(super) dropped: HashSet<Position>,
     /// The elements of each list, and the keys of each map, that contains unknown fields.
-    pub(super) collections: HashMap<Position, Vec<Digest>>,
+    pub(super) collections: HashMap<Position, Vec<Outline>>,
     /// The values of which a codec ignored a part.
     pub(super) coded: HashMap<Position, Digest>,
 }
@@ -122,15 +163,15 @@ impl Audit {
     }
 
     /// Records a list or map, if it contains unknown fields. `start` was taken before reading it.
-    pub(super) fn collection_read(&self, start: Mark, digests: &dyn Fn() -> Vec<Digest>) {
+    pub(super) fn collection_read(&self, start: Mark, outlines: &dyn Fn() -> Vec<Outline>) {
         if let Some(details) = &self.details
             && self.unread() != start.unread
         {
-            let digests = digests();
+            let outlines = outlines();
             details
                 .borrow_mut()
                 .collections
-                .insert(start.position, digests);
+                .insert(start.position, outlines);
         }
     }
 

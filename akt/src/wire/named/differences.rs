@@ -12,7 +12,7 @@ use smallvec::SmallVec;
 
 use super::METADATA_PREFIX;
 use super::audit::Position;
-use super::names::present;
+use super::names::{present, shown};
 
 thread_local! {
     static CURRENT: RefCell<Option<Differences>> = const { RefCell::new(None) };
@@ -23,6 +23,8 @@ thread_local! {
 #[derive(Default)]
 pub(crate) struct Differences {
     records: usize,
+    /// Only the skipped fields that are [set](super::marks) are recorded.
+    is_only_set: bool,
     unknown: Vec<Field>,
     missing: Vec<Field>,
     /// A reference failed to decode. Some resolve only on a running node.
@@ -61,6 +63,40 @@ pub(crate) fn observe<T>(decode: impl FnOnce() -> T) -> (T, Differences) {
     (value, differences)
 }
 
+/// Looks for a field that this thread skips although its writer has [set](super::marks) it.
+///
+/// Unlike [`observe`], it takes no closure, so the generic code that opens a call has one path.
+pub(crate) struct SkippedSetField {
+    enclosing: Option<Box<Differences>>,
+}
+
+impl SkippedSetField {
+    pub(crate) fn search() -> Self {
+        let own = Differences {
+            is_only_set: true,
+            ..Differences::default()
+        };
+        let enclosing = CURRENT.replace(Some(own)).map(Box::new);
+        Self { enclosing }
+    }
+
+    /// Returns the name of the first such field.
+    #[allow(clippy::unused_self, reason = "dropping it ends the search")]
+    pub(crate) fn finish(self) -> Option<String> {
+        let first = |report: &mut Differences| {
+            let field = report.unknown.first()?;
+            Some(shown(field.name()).to_owned())
+        };
+        update(first).flatten()
+    }
+}
+
+impl Drop for SkippedSetField {
+    fn drop(&mut self) {
+        CURRENT.set(self.enclosing.take().map(|enclosing| *enclosing));
+    }
+}
+
 /// Holds the enclosing report while another is current, and restores it even after a panic.
 struct Scope<'a> {
     own: &'a mut Differences,
@@ -89,10 +125,6 @@ impl Differences {
             own: self,
             enclosing,
         }
-    }
-
-    pub(crate) fn first_unknown(&self) -> Option<&str> {
-        self.unknown.first().map(Field::name)
     }
 
     /// Returns `true` if a field with this name took its default.
@@ -169,25 +201,35 @@ impl Record {
         }
     }
 
-    pub(super) fn field_seen(self, names: &str, value: &[u8]) {
-        if !names.starts_with(METADATA_PREFIX) {
-            let field = self.field(names, Some(Position::of(value)));
-            update(|report| report.unknown.push(field));
-        }
+    pub(super) fn field_seen(self, names: &str, value: &[u8], is_set: bool) {
+        update(|report| {
+            if (is_set || !report.is_only_set) && !names.starts_with(METADATA_PREFIX) {
+                let field = self.field(names, Some(Position::of(value)));
+                report.unknown.push(field);
+            }
+        });
     }
 
     /// The type reads the field, or drops it on purpose.
     pub(super) fn field_known(self, value: &[u8]) {
         let position = Some(Position::of(value));
         update(|report| {
+            // The fields of earlier records are not searched, since the sender controls their number.
             let is_it = |field: &Field| field.record == self && field.value == position;
-            if let Some(index) = report.unknown.iter().rposition(is_it) {
+            let mut fields = report.unknown.iter();
+            let index = fields.rposition(|field| field.record < self || is_it(field));
+            if let Some(index) = index.filter(|index| report.unknown.get(*index).is_some_and(is_it))
+            {
                 report.unknown.remove(index);
             }
         });
     }
 
     pub(super) fn field_missing(self, names: &str) {
-        update(|report| report.missing.push(self.field(names, None)));
+        update(|report| {
+            if !report.is_only_set {
+                report.missing.push(self.field(names, None));
+            }
+        });
     }
 }

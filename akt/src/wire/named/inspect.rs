@@ -9,8 +9,6 @@ use std::collections::BTreeSet;
 
 use super::names::{REDACTED, agree, meet, present};
 use super::set_arguments::SET_ARGUMENTS;
-#[cfg(feature = "saga")]
-pub(crate) use super::value::with_compared_names;
 use super::value::{Cursor, write_count};
 pub(crate) use super::value::{Field, Record as Composite};
 use super::{DEPTH, METADATA_PREFIX, Tag};
@@ -30,10 +28,7 @@ impl<'a> Composite<'a> {
             head: OK_HEAD,
             version: RESULT,
             variant: Some("Ok"),
-            fields: vec![Field {
-                names: "0",
-                value: reply,
-            }],
+            fields: vec![Field::new("0", reply)],
         })
     }
 
@@ -279,10 +274,7 @@ mod tests {
     fn notes_replace_each_other_and_readers_skip_them() {
         let mut value = named(&Ok::<u8, String>(7));
         for number in [1_u64, 2] {
-            let note = Field {
-                names: "akt.note",
-                value: &named(&number),
-            };
+            let note = Field::new("akt.note", &named(&number));
             value = Composite::parse(&value).unwrap().with_notes(&[note]);
         }
         let read = Composite::parse(&value).unwrap();

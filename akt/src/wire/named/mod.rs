@@ -19,7 +19,7 @@
 //!  14 duration  length:u8 bytes                 nanoseconds, as an unsigned number
 //!  15 timestamp length:u8 bytes                 the same, since the Unix epoch
 //!  16 character length:u8 bytes                 Unicode scalar value
-//! parts     = count:u32 (name length:u32 value)…
+//! parts     = count:u32 (name length:u32 value)… the highest bit of `length` marks a field as set
 //! name      = length:u16 bytes                   current name, then former names: `title|item`
 //! ```
 //!
@@ -38,6 +38,7 @@ mod dropped;
 pub(crate) mod inspect;
 #[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
 pub(crate) mod json;
+mod marks;
 mod names;
 mod part;
 mod reader;
@@ -56,12 +57,18 @@ use core::fmt;
 pub use default::{BorrowedDefault, FromText, text};
 #[cfg(feature = "persistence")]
 pub(crate) use dropped::FieldUsage;
+#[cfg(feature = "saga")]
+pub(crate) use marks::Unmarked;
+#[cfg(feature = "persistence")]
+pub(crate) use marks::equal_but_for_marks;
+#[cfg(feature = "http")]
+pub(crate) use marks::with_marks_of;
 pub use part::{Part, Storable, part_by, part_of, stored_part_of};
 pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};
 pub(crate) use set_arguments::{ArgumentWriter, SetArguments};
 #[cfg(feature = "persistence")]
-pub(crate) use unknown::{UnknownFields, read_noting_missing};
+pub(crate) use unknown::{Dropped, UnknownFields, read_noting_missing};
 #[cfg(feature = "persistence")]
 pub(crate) use value::is_well_formed;
 #[cfg(feature = "persistence")]

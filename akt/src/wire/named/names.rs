@@ -48,6 +48,15 @@ pub(super) fn present(names: &str) -> &str {
     names.split(OR).next().unwrap_or_default()
 }
 
+/// The length after which a name is cut off in an error, since a peer has chosen it.
+const SHOWN_BYTES: usize = 64;
+
+/// Returns the current name, for an error.
+pub(super) fn shown(names: &str) -> &str {
+    let name = present(names);
+    name.split_at(name.floor_char_boundary(SHOWN_BYTES)).0
+}
+
 /// Returns `true` if the current names match.
 pub(super) fn agree(one: &str, other: &str) -> bool {
     present(one) == present(other)

@@ -7,8 +7,9 @@ use core::fmt;
 use core::time::Duration;
 
 use crate::base::limits::{WIRE_DEPTH, WIRE_ELEMENT_BYTES};
-use crate::wire::named::audit::{Audit, Digest, Mark, Position};
+use crate::wire::named::audit::{Audit, Mark, Outline, Position};
 use crate::wire::named::differences::Record;
+use crate::wire::named::marks::split_length;
 use crate::wire::named::names::{REDACTED, agree, meet, present};
 use crate::wire::named::{Arguments, Part, Tag, split_options};
 use crate::wire::schema_std::{RESULT, RESULTS};
@@ -446,7 +447,7 @@ impl<'a> NamedReader<'a> {
             items.push(self.value()?);
         }
         if let Some((audit, start)) = start {
-            audit.collection_read(start, &|| items.iter().map(Digest::of_value).collect());
+            audit.collection_read(start, &|| items.iter().map(Outline::of_value).collect());
         }
         Ok(items)
     }
@@ -484,13 +485,13 @@ impl<'a> NamedReader<'a> {
             entries.push((self.value()?, self.value()?));
         }
         if let Some((audit, start)) = start {
-            let digests = || {
+            let outlines = || {
                 entries
                     .iter()
-                    .map(|(key, _)| Digest::of_value(key))
+                    .map(|(key, _)| Outline::of_value(key))
                     .collect()
             };
-            audit.collection_read(start, &digests);
+            audit.collection_read(start, &outlines);
         }
         Ok(entries)
     }
@@ -627,13 +628,13 @@ impl<'a> NamedReader<'a> {
         let record = Record::begin();
         for _ in 0..count {
             let names = self.name()?;
-            let length = self.count()?;
+            let (length, is_set) = split_length(self.array()?);
             let value = self.raw(length)?;
             if let Some(audit) = self.audit {
                 audit.field_seen(names, value);
             }
             if let Some(record) = record {
-                record.field_seen(names, value);
+                record.field_seen(names, value, is_set);
             }
         }
         let length = all.len() - self.rest.len();
@@ -772,7 +773,7 @@ fn find_in<'a>(
 ) -> Option<(&'a [u8], &'a [u8])> {
     while !reader.rest.is_empty() {
         let found = reader.name().ok()?;
-        let length = reader.count().ok()?;
+        let (length, _) = split_length(reader.array().ok()?);
         let part = reader.raw(length).ok()?;
         if is_it(found) {
             return Some((part, reader.rest));

@@ -10,19 +10,16 @@
 //!
 //! Stored calls have the last byte, which akt 0.1.5 used as a flag. It is written as 0, and never read.
 
-use super::names::{meet, present};
+use super::names::{meet, shown};
 use super::value::Record;
 use super::{Arguments, NamedWriter, PartWriter, Tag, part_of};
-use crate::wire::{AlignedBuffer, Purpose, Schema};
+use crate::wire::{Purpose, Schema};
 
 /// The name of the note.
 pub(super) const SET_ARGUMENTS: &str = "akt.set";
 
 /// The tag and the length of the note's value.
 const HEAD: [u8; 5] = [Tag::Bytes as u8, 5, 0, 0, 0];
-
-/// The length after which a name is cut off in an error, since a peer has chosen it.
-const NAME_BYTES: usize = 64;
 
 /// The positions of the arguments that a call sets.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -81,12 +78,8 @@ impl<'p, 'w, 'a> ArgumentWriter<'p, 'w, 'a> {
         }
     }
 
-    /// Compares encodings, because an argument need not implement `PartialEq`. The value is not encoded
-    /// again, which would take a stream a second time.
     fn note_optional(&mut self, start: usize, write_default: &dyn Fn(&mut NamedWriter<'_>)) {
-        let mut default = AlignedBuffer::new().with_purpose(self.parts.purpose());
-        write_default(&mut NamedWriter::new(&mut default, None));
-        if self.parts.written_from(start) != Some(default.as_slice()) {
+        if self.parts.differs_from(start, write_default) {
             self.set.optional |= 1 << self.position;
         }
     }
@@ -141,9 +134,4 @@ impl<'a> SetArguments<'a> {
         let set = fields.filter(move |(position, _)| positions & (1 << position) != 0);
         set.map(|(_, field)| field.names)
     }
-}
-
-fn shown(names: &str) -> &str {
-    let name = present(names);
-    name.split_at(name.floor_char_boundary(NAME_BYTES)).0
 }

@@ -1,5 +1,6 @@
 //! Parses and edits values in the named encoding without knowing their types.
 
+use super::marks::{MARK, split_length};
 use super::{METADATA_PREFIX, Tag};
 
 /// The outermost level of an encoded value.
@@ -25,6 +26,8 @@ pub(crate) struct Record<'a> {
 pub(crate) struct Field<'a> {
     pub(crate) names: &'a str,
     pub(crate) value: &'a [u8],
+    /// The writer has [marked](super::marks) it.
+    pub(super) is_set: bool,
 }
 
 impl<'a> Value<'a> {
@@ -72,12 +75,25 @@ impl<'a> Record<'a> {
     }
 }
 
-impl Field<'_> {
+impl<'a> Field<'a> {
+    pub(crate) fn new(names: &'a str, value: &'a [u8]) -> Self {
+        Self {
+            names,
+            value,
+            is_set: false,
+        }
+    }
+
     pub(super) fn write(self, out: &mut Vec<u8>) {
         let length = u16::try_from(self.names.len()).unwrap_or(u16::MAX);
         out.extend_from_slice(&length.to_le_bytes());
         out.extend_from_slice(self.names.as_bytes());
         write_count(self.value.len(), out);
+        if self.is_set
+            && let Some(last) = out.last_mut()
+        {
+            *last |= MARK;
+        }
         out.extend_from_slice(self.value);
     }
 }
@@ -98,43 +114,6 @@ pub(crate) fn is_well_formed(bytes: &[u8]) -> bool {
     check(bytes, 0)
 }
 
-/// Returns an encoded value in which every field has its [`compared`](super::names::compared) names.
-#[cfg(feature = "saga")]
-pub(crate) fn with_compared_names(value: &[u8]) -> Vec<u8> {
-    fn write(value: &[u8], depth: usize, out: &mut Vec<u8>) {
-        let options = value.iter().take_while(|tag| **tag == Tag::Some as u8);
-        let (options, content) = value.split_at(options.count());
-        out.extend_from_slice(options);
-        match Value::parse(content) {
-            Value::Record(record) if depth < super::DEPTH => {
-                out.extend_from_slice(record.head);
-                write_count(record.fields.len(), out);
-                for field in record.fields {
-                    let mut value = Vec::new();
-                    write(field.value, depth + 1, &mut value);
-                    let names = super::names::compared(field.names);
-                    Field {
-                        names,
-                        value: &value,
-                    }
-                    .write(out);
-                }
-            }
-            Value::List(values) | Value::Map(values) if depth < super::DEPTH => {
-                // The tag and the count.
-                out.extend(content.iter().take(1 + size_of::<u32>()));
-                for value in values {
-                    write(value, depth + 1, out);
-                }
-            }
-            _ => out.extend_from_slice(content),
-        }
-    }
-    let mut out = Vec::with_capacity(value.len());
-    write(value, 0, &mut out);
-    out
-}
-
 /// Writes a count or a length. Stored values are far smaller than its maximum.
 pub(super) fn write_count(count: usize, out: &mut Vec<u8>) {
     out.extend_from_slice(&u32::try_from(count).unwrap_or(u32::MAX).to_le_bytes());
@@ -151,7 +130,7 @@ pub(crate) fn write_with_metadata(structure: &[u8], metadata: &[(&str, u64)], ou
     for &(names, number) in metadata {
         debug_assert!(names.starts_with(METADATA_PREFIX));
         let value = &[&METADATA_HEAD[..], &number.to_le_bytes()].concat();
-        Field { names, value }.write(out);
+        Field::new(names, value).write(out);
     }
 }
 
@@ -197,9 +176,12 @@ impl<'a> Cursor<'a> {
     }
 
     fn field(&mut self) -> Option<Field<'a>> {
+        let names = self.name()?;
+        let (length, is_set) = split_length(self.array()?);
         Some(Field {
-            names: self.name()?,
-            value: self.sized()?,
+            names,
+            value: self.take(length)?,
+            is_set,
         })
     }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use rkyv::ser::{Positional, Writer};
 
 use crate::base::limits::{CBOR_CODEC_DEPTH, WIRE_DEPTH, WIRE_ELEMENT_BYTES};
+use crate::wire::named::marks::{MARK, Marking, equal_but_for_marks};
 use crate::wire::named::names::{compared, present};
 use crate::wire::named::{Arguments, Part, Tag};
 use crate::wire::schema_std::RESULT;
@@ -23,6 +24,7 @@ pub struct NamedWriter<'a> {
     claimed: usize,
     /// The names of the fields to leave out, at any depth.
     omitted: Option<&'a BTreeSet<String>>,
+    marking: Marking,
     fault: Option<EncodeError>,
     /// A codec has written a value.
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
@@ -40,6 +42,7 @@ impl fmt::Debug for NamedWriter<'_> {
 impl<'a> NamedWriter<'a> {
     pub(crate) fn new(out: &'a mut AlignedBuffer, arguments: Option<&'static Arguments>) -> Self {
         Self {
+            marking: Marking::of(out, arguments),
             out,
             arguments,
             depth: 0,
@@ -385,11 +388,29 @@ impl PartWriter<'_, '_> {
         self.write(name, |out| (part.put)(value, out));
     }
 
-    /// Writes a field that no HTTP response contains.
+    /// Writes the next field of a message, and marks it if it is set.
     #[doc(hidden)]
-    pub fn unserved_part<T>(&mut self, name: &str, value: &T, part: Part<T>) {
+    pub fn field<T>(&mut self, name: &str, value: &T, default: Option<fn() -> T>, part: Part<T>) {
+        let start = self.value_offset(name);
+        self.write(name, |out| (part.put)(value, out));
+        match default {
+            _ if self.out.marking == Marking::Off => {}
+            Some(default) => self.mark_optional(start, &|out| (part.put)(&default(), out)),
+            None => self.mark_without_default(start),
+        }
+    }
+
+    /// Like [`field`](Self::field), for a field that no HTTP response contains.
+    #[doc(hidden)]
+    pub fn unserved_field<T>(
+        &mut self,
+        name: &str,
+        value: &T,
+        default: Option<fn() -> T>,
+        part: Part<T>,
+    ) {
         let earlier = self.out.out.causes;
-        self.part(name, value, part);
+        self.field(name, value, default, part);
         let causes = &mut self.out.out.causes;
         *causes = earlier.max((*causes).min(Causes::Skipped));
     }
@@ -403,9 +424,63 @@ impl PartWriter<'_, '_> {
         self.out.out.pos() + size_of::<u16>() + name.len() + size_of::<u32>()
     }
 
-    /// Returns the bytes from `offset` on, unless they exceed the buffer's limit.
-    pub(super) fn written_from(&self, offset: usize) -> Option<&[u8]> {
-        self.out.out.as_slice().get(offset..self.out.out.pos())
+    fn mark_optional(&mut self, start: usize, write_default: &dyn Fn(&mut NamedWriter<'_>)) {
+        if self.differs_from(start, write_default) {
+            self.mark(start);
+        }
+    }
+
+    /// An option and a unit value need no declared default.
+    #[inline]
+    fn mark_without_default(&mut self, start: usize) {
+        let tag = self.out.out.as_slice().get(start).copied();
+        let is_set = match tag.and_then(Tag::from_byte) {
+            Some(Tag::None | Tag::Nothing) => false,
+            Some(Tag::Some) => true,
+            _ => self.out.marking == Marking::All,
+        };
+        if is_set {
+            self.mark(start);
+        }
+    }
+
+    /// Marks the field whose value begins at `start`, right after its length.
+    #[inline]
+    fn mark(&mut self, start: usize) {
+        if let Some(last) = self.out.out.as_mut_slice().get_mut(start - 1) {
+            *last |= MARK;
+        }
+    }
+
+    /// Returns `true` unless the last value, which begins at `start`, equals a default.
+    ///
+    /// It compares encodings, because a type need not implement `PartialEq`. The default is written behind
+    /// the value and removed again, which needs no allocation. The value is not encoded again, which would
+    /// take a stream a second time.
+    pub(super) fn differs_from(
+        &mut self,
+        start: usize,
+        write_default: &dyn Fn(&mut NamedWriter<'_>),
+    ) -> bool {
+        let buffer = &mut *self.out.out;
+        let end = buffer.pos();
+        // Rewinding would hide that the value exceeds the buffer's limit.
+        if end > buffer.len() {
+            return true;
+        }
+        let causes = buffer.causes;
+        let mut writer = NamedWriter::new(buffer, None);
+        writer.marking = Marking::Off;
+        write_default(&mut writer);
+
+        let is_whole = writer.finish().is_ok() && buffer.pos() == buffer.len();
+        let written = buffer.as_slice().get(start..).unwrap_or_default();
+        let is_default = written
+            .split_at_checked(end.saturating_sub(start))
+            .is_some_and(|(value, default)| is_whole && equal_but_for_marks(value, default));
+        buffer.rewind(end);
+        buffer.causes = causes;
+        !is_default
     }
 
     pub(crate) fn write(&mut self, name: &str, write: impl FnOnce(&mut NamedWriter<'_>)) {

@@ -134,6 +134,8 @@ pub enum Fit {
     Surplus,
     /// It also lacks one that the type has.
     Replaced,
+    /// It has a field without a default that the type lacks, as after the removal of one.
+    RequiredSurplus,
     /// It fails to decode, with this in the error.
     None(&'static str),
 }
@@ -170,7 +172,11 @@ pub static UNCHANGED: Change = change::<first::Post>("nothing", Fit::Whole, Fit:
 
 pub static CHANGES: [Change; 12] = [
     change::<optional::Post>("optional field", Fit::Whole, Fit::Surplus),
-    change::<required::Post>("required field", Fit::None("is_public"), Fit::Surplus),
+    change::<required::Post>(
+        "required field",
+        Fit::None("is_public"),
+        Fit::RequiredSurplus,
+    ),
     change::<removed::Post>("removed field", Fit::Surplus, Fit::Whole),
     change::<dropped::Post>("drop_fields", Fit::Whole, Fit::Replaced),
     change::<renamed::Post>("rename_from", Fit::Whole, Fit::Whole),

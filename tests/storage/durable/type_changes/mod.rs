@@ -44,7 +44,12 @@ fn error_at(place: Place, fit: Fit) -> Option<&'static str> {
     match (fit, place) {
         (Fit::None(reason), _) => Some(reason),
         // The function could branch on the field, so the saga waits for code that has it.
-        (Fit::Surplus | Fit::Replaced, Place::SagaInput | Place::SagaSignal) => Some("drop_fields"),
+        (
+            Fit::Surplus | Fit::Replaced | Fit::RequiredSurplus,
+            Place::SagaInput | Place::SagaSignal,
+        ) => Some("drop_fields"),
+        // So does a handler or task, if the field is set.
+        (Fit::Surplus | Fit::Replaced, _) if place.is_delivered() => Some("drop_fields"),
         (Fit::Replaced, Place::SagaStep) => Some("rename_from"),
         _ => None,
     }
@@ -117,20 +122,19 @@ impl<'a> World<'a> {
     }
 
     /// Checks that `release` reads what it knows of the `written` facts, or reports the expected error.
-    /// Returns its warnings.
     async fn rewrite(
         &mut self,
         release: &Release,
         places: &[Place],
         written: &Facts,
         error: &dyn Fn(Place) -> Option<&'static str>,
-    ) -> String {
+    ) {
         let warnings = Warnings::capture();
         let node = match self.start(release.host_all).await {
             Ok(node) => node,
             Err(error) => {
                 self.fail(places, error);
-                return String::new();
+                return;
             }
         };
         let seen = node.system().extension::<Seen>().unwrap();
@@ -164,7 +168,6 @@ impl<'a> World<'a> {
             }
         }
         node.shutdown().await;
-        log + &warnings.take()
     }
 
     /// Checks that `check_schema` and a start agree, and that a refusal contains all of `reasons`.
@@ -250,11 +253,7 @@ async fn rollback(backend: Backend, failures: &mut Vec<String>) {
         Place::Unmigrated => Some("posts"),
         _ => error_at(place, change.backward),
     };
-    let log = world.rewrite(&OLD, &Place::ALL, &seen, &error).await;
-    let skips_field = matches!(change.backward, Fit::Surplus | Fit::Replaced);
-    if log.contains("a stored call without a field") != skips_field {
-        world.fail(Place::Reminder, format!("wrong warnings: {log}"));
-    }
+    world.rewrite(&OLD, &Place::ALL, &seen, &error).await;
     world.moment = "return";
     world.rewrite(&NEW, &Place::ALL, &facts, &|_| None).await;
 }

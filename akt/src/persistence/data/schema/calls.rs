@@ -7,11 +7,14 @@ use crate::actor::{AskFault, StoreError};
 use crate::base::limits::STORE_PAGE;
 use crate::base::text::Sanitized;
 use crate::persistence::data::{StoredEntity, StoredKind, read};
+use crate::persistence::format;
 use crate::persistence::key_record::{KeyPages, KeyRecord, Retention};
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::task::{self, StoredTask};
+use crate::wire::NamedReader;
+use crate::wire::differences::SkippedSetField;
 
 impl StoredKind {
     /// Reads the waiting calls of the whole kind, since a grain can have one and no state. One page is
@@ -88,10 +91,12 @@ impl StoredKind {
                 },
             )
         };
-        match check.observe(&call.body, decode)? {
-            Mismatch::Undecodable(_) if may_fail => None,
-            mismatch => Some(format!("the arguments of `{}`: {mismatch}", handler.name)),
-        }
+        let problem = match check.observe(&call.body, decode) {
+            None | Some(Mismatch::Undecodable(_)) if may_fail => None,
+            None => set_field_problem(|| decode().is_none()),
+            Some(mismatch) => Some(mismatch.to_string()),
+        };
+        Some(format!("the arguments of `{}`: {}", handler.name, problem?))
     }
 }
 
@@ -113,7 +118,27 @@ fn task_problem(check: &ValueCheck, types: &TaskTypes, call: &StoredCall) -> Opt
         return Some(stored.not_registered());
     };
     let mut decode = task_type.read;
-    Some(check.compare(&stored.input, &mut decode)?.to_string())
+    if let Some(mismatch) = check.compare(&stored.input, &mut decode) {
+        return Some(mismatch.to_string());
+    }
+    // As with a call, a task that already waits must not block the release that fixes something else.
+    if stored.error.is_some() {
+        return None;
+    }
+    let input = format::payload(&stored.input).ok()?;
+    set_field_problem(|| NamedReader::read_stored(input, &mut decode).is_ok())
+}
+
+/// Finds a field for which a call or task would wait. `decode` returns `true` if it succeeds.
+fn set_field_problem(decode: impl FnOnce() -> bool) -> Option<String> {
+    let search = SkippedSetField::search();
+    if !decode() {
+        return None;
+    }
+    let field = search.finish()?;
+    Some(format!(
+        "`{field}` is set, but the code lacks it; give the value up with `drop_fields(\"{field}\")`"
+    ))
 }
 
 impl ValueCheck {

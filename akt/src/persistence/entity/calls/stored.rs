@@ -22,7 +22,6 @@ use crate::persistence::format;
 use crate::persistence::format::{Envelope, OnDone, named_call};
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::{CallFailure, ReplyTo, Requester, Response, StoredCall};
-use crate::wire::differences::observe;
 use crate::wire::{AlignedBuffer, EncodeError, MethodId};
 
 /// A grain is far behind if a stored call has waited for this long, and [`BACKLOG`] more follow it.
@@ -113,11 +112,7 @@ fn open_due(
         _ => Box::new(ErrorSink::new(tracker, record, &call)),
     };
     let inbound = named_call(call.method, call.body.clone(), Some(sink));
-    let (is_accepted, differences) = observe(|| decode(inbound));
-    if is_accepted && let Some(field) = differences.first_unknown() {
-        warn_of_unknown_field(entity, call.method, field);
-    }
-    if is_accepted {
+    if decode(inbound) {
         return Ok(next);
     }
     let refusal = entity
@@ -152,21 +147,6 @@ fn warn_if_far_behind(entity: &Entity, record: &Record, call: &StoredCall) {
             handler = entity.method_name(call.method).as_str(),
             seconds = waited.as_secs(),
             "a grain is far behind with its reminders and durable sends"
-        );
-    }
-}
-
-/// Warns once for each handler. A field that a later release has added cannot be told from one that this
-/// release has removed, so the call does not wait.
-fn warn_of_unknown_field(entity: &Entity, method: MethodId, field: &str) {
-    let method = entity.method_name(method);
-    let handler = format!("{}::{method}", entity.id.kind);
-    if entity.system.is_first_warning("unknown field", &handler) {
-        tracing::warn!(
-            entity = ?entity.path(),
-            method,
-            field = ?field,
-            "handling a stored call without a field that this release does not know"
         );
     }
 }

@@ -85,9 +85,8 @@ impl FieldCodec<'_> {
             draft.baseline.indexed = self.indexed_values(fields, draft.counts.last);
         }
         self.stage_entries(fields, &draft, &mut encoded)?;
-        if let Some(snapshot) = self.fold(fields, &draft, &mut encoded)? {
+        if let Some(mut snapshot) = self.fold(fields, &draft, &mut encoded)? {
             let changes = &mut encoded.changes;
-            let mut snapshot = self.snapshots().complete(snapshot)?;
             // With `durable(changes)`, each saved state is also appended as an event.
             if self.env.options.records_changes {
                 changes.push_event(format::encode_change(snapshot.state.as_ref())?);
@@ -144,16 +143,21 @@ impl FieldCodec<'_> {
         }
         if deleted_after.is_some() {
             let event = previous.plus(deleted.len()).get();
-            return Ok(Some(Snapshot { state: None, event }));
+            let deletion = Snapshot { state: None, event };
+            return self.snapshots().complete(deletion).map(Some);
         }
         if !saves {
             return Ok(None);
         }
-        match format::encode_changed_state(fields, before) {
-            Ok(state) => Ok(state.is_some().then_some(Snapshot {
-                state,
+        let complete = |state| {
+            self.snapshots().complete(Snapshot {
+                state: Some(state),
                 event: event.get(),
-            })),
+            })
+        };
+        let state = format::encode_changed_state(fields, before);
+        match state.and_then(|state| state.map(complete).transpose()) {
+            Ok(snapshot) => Ok(snapshot),
             Err(error) if self.env.options.has_events => {
                 // A snapshot only shortens recovery, so the events commit without it. The next attempt
                 // is one interval later, and no event is deleted until one succeeds.

@@ -20,7 +20,7 @@ use bytes::Bytes;
 use super::{Context, Core, DueToken};
 use crate::actor::{AskFault, InboundCall, StoreError};
 use crate::base::limits::TASK_CHECK_INTERVAL;
-use crate::persistence::format::named_call;
+use crate::persistence::format::{is_same_value, named_call};
 use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::StoredCall;
@@ -238,7 +238,7 @@ impl Core {
             }
             Action::Checkpoint { input, is_repeated } => {
                 // An attempt that only repeats its checkpoint must not reset the backoff.
-                if !is_repeated && input != task.input {
+                if !is_repeated && !is_same_value(&input, &task.input) {
                     task.failures = 0;
                     task.crashes = 0;
                     task.error = None;
