@@ -122,7 +122,7 @@ impl Order {
 
 #[cfg(test)]
 mod tests {
-    use akt::actor::Caller;
+    use akt::actor::{Caller, as_service};
     use akt::testkit::TestKit;
 
     use super::*;
@@ -134,7 +134,8 @@ mod tests {
             let order = kit.grain::<Order>("first".into());
             assert!(Caller::anonymous().scope(order.details()).await.is_err());
 
-            order.place("ada".into(), Ticket::default()).await.unwrap();
+            let place = order.place("ada".into(), Ticket::default());
+            as_service(place).await.unwrap();
             assert!(Caller::new("ada").scope(order.details()).await.is_ok());
             assert!(Caller::new("bob").scope(order.details()).await.is_err());
         });

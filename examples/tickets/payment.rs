@@ -85,13 +85,14 @@ mod tests {
             };
             show.open(1).await.unwrap();
             show.hold(1, "late".into()).await.unwrap();
-            order.place("ada".into(), ticket).await.unwrap();
+            as_service(order.place("ada".into(), ticket)).await.unwrap();
 
             kit.time().advance(2 * HOLD_TIME).await;
             show.hold(1, "another".into()).await.unwrap();
-            order.confirm_payment().await.unwrap();
+            as_service(order.confirm_payment()).await.unwrap();
             kit.time().advance(Duration::from_secs(10)).await;
-            assert_eq!(order.details().await.unwrap().status, Status::RefundDue);
+            let details = as_service(order.details()).await.unwrap();
+            assert_eq!(details.status, Status::RefundDue);
         });
     }
 }

@@ -25,6 +25,8 @@ pub(crate) struct Handlers {
     pub(crate) scope: Option<TokenStream>,
     pub(crate) handlers: Vec<Handler>,
     pub(crate) hooks: Vec<Hook>,
+    /// Whether a method of the block calls `.caller()`.
+    pub(crate) reads_caller: bool,
     /// The names of the methods that are neither handlers nor hooks, without duplicates.
     pub(crate) unmarked: Vec<Ident>,
     pub(crate) indexes: Vec<super::index::Index>,

@@ -121,6 +121,7 @@ pub(crate) fn contract(
         scope: Some(wire_name.clone()),
         handlers: Vec::new(),
         hooks: Vec::new(),
+        reads_caller: false,
         unmarked: Vec::new(),
         indexes: Vec::new(),
         role: BlockRole::Only,

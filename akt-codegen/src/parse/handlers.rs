@@ -106,6 +106,7 @@ pub(crate) fn block(
         protocols,
         handlers: Vec::new(),
         hooks: Vec::new(),
+        reads_caller: calls_caller(item.clone()),
         unmarked: Vec::new(),
         indexes: Vec::new(),
         role: BlockRole::Only,
@@ -117,6 +118,20 @@ pub(crate) fn block(
         }
     }
     Some(model)
+}
+
+/// Returns `true` if the tokens contain `.caller()`, at any depth.
+fn calls_caller(tokens: TokenStream) -> bool {
+    let tokens = Vec::from_iter(tokens);
+    let is_here = tokens.windows(3).any(|window| {
+        matches!(
+            window,
+            [TokenTree::Punct(dot), TokenTree::Ident(name), TokenTree::Group(arguments)]
+                if dot.as_char() == '.' && name == "caller" && arguments.stream().is_empty()
+        )
+    });
+    let is_inside = |token: &TokenTree| matches!(token, TokenTree::Group(group) if calls_caller(group.stream()));
+    is_here || tokens.iter().any(is_inside)
 }
 
 /// All attributes of the block, of its methods and of their arguments.

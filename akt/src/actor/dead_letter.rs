@@ -62,7 +62,7 @@ pub enum DeadLetterReason {
     /// because they may have arrived.
     Undeliverable,
     /// This node refused a remote message: the actor is unknown, its mailbox is full, or the
-    /// grain is not hosted here.
+    /// grain is not hosted here. Or a policy or an `#[on(call)]` hook refused a tell.
     Refused,
     /// It came from another node and could not be decoded.
     Undecodable,
@@ -124,7 +124,7 @@ impl fmt::Display for DeadLetterReason {
             Self::Stopped => "the actor had stopped",
             Self::LeftInMailbox => "left in the mailbox of an actor that stopped",
             Self::Undeliverable => "could not be sent",
-            Self::Refused => "refused by the receiving node",
+            Self::Refused => "refused by the receiving node, or by a call hook; a call from outside a handler may need `as_service`",
             Self::Undecodable => "could not be decoded",
             Self::MailboxFull => "the mailbox was full",
             Self::LeftInStash => "left in the stash of an actor that stopped",

@@ -90,7 +90,8 @@ pub enum SendFault {
     /// The other node does not permit this operation for this node's certificate, or a policy or
     /// the actor's `#[on(call)]` hook refused the call.
     #[error(
-        "permission denied; see `RemoteBuilder::authorize`, `authorize_call` and `#[on(call)]`"
+        "permission denied; see `RemoteBuilder::authorize`, `authorize_call` and `#[on(call)]`; a call \
+         from outside a handler is internal only in `as_service`, and a peer needs `DELEGATE` to name a user"
     )]
     Unauthorized,
     /// The call needs the control log, and a majority of its voters cannot be reached.

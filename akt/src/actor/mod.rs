@@ -54,6 +54,7 @@ pub(crate) mod undo;
 pub use call::ask::{Ask, Call};
 pub use call::ask::{TimedAsk, TimedCall};
 pub use call::caller::{CallInfo, Caller};
+pub use call::caller_scope::{NotACall, NotSentYet, as_service};
 pub use call::deferred_send::DeferredSend;
 pub use call::expiry::ExpiringCall;
 pub use call::message_context::MessageContext;

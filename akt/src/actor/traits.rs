@@ -116,6 +116,10 @@ pub trait Protocol: Sized + 'static {
     #[doc(hidden)]
     const TIMEOUTS: &'static [(&'static str, u32)] = &[];
 
+    /// Whether the actor has a call hook or reads its caller. Each local message then carries its origin.
+    #[doc(hidden)]
+    const CHECKS_CALLER: bool = false;
+
     /// Whether any handler is marked `inline`.
     #[doc(hidden)]
     const INLINE: bool = false;

@@ -307,6 +307,7 @@ impl ClusterBuilder {
             let disk = self.prepare(remote.cluster_id()).await?;
             // This follows `prepare`, so that the key does not count against the user's limit.
             call_policy::announce(remote, &mut self.settings.metadata);
+            self.settings.policy_check = call_policy::PolicyCheck::new(remote);
             self.settings.may_be_seed = !remote.is_ephemeral();
             let port = remote.gossip();
             let inbound = port.recv.clone();

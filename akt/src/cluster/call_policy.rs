@@ -1,8 +1,9 @@
-//! Detects that only some members have set `authorize_call`.
+//! Keeps a member without `authorize_call` from serving clients while other members have a policy.
 //!
-//! The member that lacks a policy reports the mistake, because it is the one to change.
+//! The member that lacks a policy refuses the calls and reports it, because it is the one to change.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::cluster::member::{Member, Metadata};
 use crate::remote::Remote;
@@ -16,28 +17,33 @@ pub(super) fn announce(remote: &Remote, metadata: &mut Metadata) {
     }
 }
 
-/// Warns once if another member has a policy, and this node has none.
+/// Tells remoting whether another member has a policy that this node lacks.
+#[derive(Debug, Clone, Default)]
 pub(super) struct PolicyCheck {
-    may_warn: bool,
+    /// `None` if this node serves calls whatever the other members have.
+    lacks_policy: Option<Arc<AtomicBool>>,
 }
 
 impl PolicyCheck {
-    pub(super) fn new(own: &Metadata) -> Self {
+    pub(super) fn new(remote: &Remote) -> Self {
         Self {
-            may_warn: !own.contains_key(HAS_CALL_POLICY),
+            lacks_policy: remote.missing_policy_flag(),
         }
     }
 
-    pub(super) fn observe(&mut self, members: &[Member]) {
+    pub(super) fn observe(&self, members: &[Member]) {
+        let Some(lacks_policy) = &self.lacks_policy else {
+            return;
+        };
         let has_policy = |member: &&Member| member.metadata(HAS_CALL_POLICY).is_some();
-        if self.may_warn
-            && let Some(member) = members.iter().find(has_policy)
-        {
-            self.may_warn = false;
+        let other = members.iter().find(has_policy);
+        let lacked_policy = lacks_policy.swap(other.is_some(), Ordering::Relaxed);
+        if !lacked_policy && let Some(member) = other {
             tracing::warn!(
                 member = %member.node.addr,
-                "another member sets `authorize_call`, but this node does not, so no policy \
-                 protects its actors and grains; set it on every member"
+                "another member sets `authorize_call`, but this node does not, so it refuses the calls \
+                 of clients and other datacenters; set it on every member, or use \
+                 `allow_unchecked_calls` during a rolling deploy"
             );
         }
     }

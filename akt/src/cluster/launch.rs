@@ -51,6 +51,7 @@ pub(super) struct Settings {
     pub(super) seed_count: usize,
     pub(super) expected_size: Option<usize>,
     pub(super) metadata: Metadata,
+    pub(super) policy_check: PolicyCheck,
     pub(super) remembered: Remembered,
 }
 
@@ -68,6 +69,7 @@ impl Default for Settings {
             seed_count: 0,
             expected_size: None,
             metadata: Arc::default(),
+            policy_check: PolicyCheck::default(),
             remembered: Remembered::default(),
         }
     }
@@ -166,7 +168,6 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
     let membership = Arc::new(Membership::new(me, Arc::clone(&name)));
     membership.size.store(contacts.size(), Ordering::Relaxed);
     let mut view = View::new(me, name, detection);
-    let policy_check = PolicyCheck::new(&settings.metadata);
     view.metadata = settings.metadata;
     let driver = Driver {
         agent: Agent::start(agent, wire.clone()).await,
@@ -182,7 +183,7 @@ pub(super) async fn launch(settings: Settings, link: Link) -> Result<Running, Jo
         tick: settings.gossip_interval / 2,
         began: time::now(),
         contacts,
-        policy_check,
+        policy_check: settings.policy_check,
     };
     task::spawn(driver.run(join, joined));
     outcome.await.unwrap_or(Err(JoinError::ShutDown))?;

@@ -4,6 +4,7 @@ use std::fmt;
 
 use tokio::sync::watch;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::{Accepts, ActorRef, SendFault};
 use crate::base::text::Sanitized;
 use crate::crdt::driver::CacheGuard;
@@ -105,7 +106,7 @@ impl<T: Crdt> Subscription<T> {
             tokio::select! {
                 biased;
                 Some(_) = futures_util::future::OptionFuture::from(terminated) => {}
-                () = self.forward(&actor) => {}
+                () = Origin::Service.around(Box::pin(self.forward(&actor))) => {}
             }
         });
     }

@@ -14,10 +14,11 @@ use futures_util::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 
 use crate::actor::call::caller::Credentials;
-use crate::actor::{AskFault, CallInfo, Caller, MessageContext, SendFault};
+use crate::actor::call::origin::Origin;
+use crate::actor::{AskFault, CallInfo, Caller, SendFault};
 use crate::base::{limits, time};
 use crate::grain::Grains;
-use crate::grain::client::{Gateway, Members, verified};
+use crate::grain::client::{Gateway, Members, verify};
 use crate::grain::handoff::Coordinator;
 use crate::grain::host::Host;
 use crate::grain::route::no_service;
@@ -147,7 +148,7 @@ fn query(
 
 /// Starts with the grain's owner, which needs no further request if the grain is active there.
 async fn ask_member(members: &Members, mut request: IsActive) -> Outcome {
-    request.origin = MessageContext::current().and_then(|it| it.caller().credentials().cloned());
+    request.origin = Origin::current().credentials().cloned();
     let owner = members.route(KindId(request.kind), &request.key);
     let mut nodes = members.usable().unwrap_or_default();
     nodes.retain(|node| Some(*node) != owner);
@@ -260,7 +261,7 @@ pub(super) fn is_permitted(host: &Host, key: &[u8], origin: Option<&Credentials>
     };
     let without_policy = !host.vtable.has_call_hook;
     let Some(key) = host.policy_key(key) else {
-        return without_policy && !remote.has_call_policy();
+        return without_policy && !remote.checks_calls();
     };
     let caller = Caller::from_credentials(origin.clone());
     let call = CallInfo::new(caller, host.name(), key, METHOD);
@@ -269,15 +270,11 @@ pub(super) fn is_permitted(host: &Host, key: &[u8], origin: Option<&Credentials>
 
 pub(super) fn serve(remote: &Remote, service: Weak<Service>) {
     remote.handle_identified(move |peer, permissions, mut request: IsActive| {
-        if permissions != Permissions::MEMBER {
-            request.origin = Some(verified(&peer, permissions, request.origin.take()));
-        } else if !request.is_forwarded {
-            // As with calls, no policy applies to a client that has a member's certificate.
-            request.origin = None;
-        }
+        let is_verified = verify(&peer, permissions, &mut request.origin);
         let service = service.upgrade();
         async move {
             let outcome = match service {
+                _ if !is_verified => Err(not_sent(SendFault::Unauthorized)),
                 Some(service) => ask_hosts(&service, request).await,
                 None => Err(not_sent(SendFault::Stopped)),
             };

@@ -36,7 +36,7 @@ impl Host {
         entry: &Arc<Entry>,
         message: &mut dyn AnyMessage,
     ) -> Result<(), Rejection> {
-        message.inherit_context();
+        message.inherit_context(self.vtable.checks_caller);
         self.offer_with_context(entry, message)
             .inspect_err(|_| drop(message.take_context()))
     }
@@ -126,7 +126,7 @@ impl Host {
         if let Some(live) = entry.slot.active() {
             // The budget is in scope while an ask is polled.
             if let Some(budget) = TimeBudget::current() {
-                message.inherit_context();
+                message.inherit_context(self.vtable.checks_caller);
                 attach(message, budget);
             }
             return live.actor.send(message).await.map_err(|fault| {

@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 
 use crate::actor::admission::Admission;
 use crate::actor::call::message_context::{MessageContext, Scope};
+use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::EvictionScope;
 use crate::actor::meter::Measure;
@@ -228,8 +229,9 @@ impl Host {
         self.active.fetch_add(1, Ordering::Relaxed);
         let kind = self.kind.as_ref().ok_or(SendFault::NoSuchGrainKind);
         let live = kind.and_then(|kind| {
-            // Messages that the factory sends must not inherit the caller's timeout or requester.
-            let context = MessageContext::current();
+            // Messages that the factory sends must not inherit the caller's timeout, requester or origin.
+            let context = MessageContext::current().map(MessageContext::handed_on);
+            let _origin = Origin::Service.enter();
             let _scope = context.map(|context| Scope::enter(context.without_budget()));
             let grain = TimeBudget::scope(None, || self.create(kind, entry))?;
             entry.generation.store(generation, Ordering::Relaxed);

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::services::Owner;
 use crate::actor::remoting::transport::{ENVELOPE, READ_EVENTS, SUBSCRIBE};
 use crate::actor::{AskFault, CallInfo, InboundCall, SendFault, StopKind};
@@ -21,7 +22,7 @@ impl Host {
     /// policy refuses it. A member's generated HTTP route cannot call a private handler either.
     pub(super) fn permits(&self, key: &[u8], call: &InboundCall) -> bool {
         // Only a member with another release of the program can have a route for it.
-        if call.is_from_route() && self.is_private(call) {
+        if matches!(call.origin, Origin::Route(_)) && self.is_private(call) {
             let kind = self.name.text;
             if self.router.system().is_first_warning("private route", kind) {
                 tracing::warn!(
@@ -32,7 +33,7 @@ impl Host {
             return false;
         }
         // A view whose reads are refused retries them for as long as it can subscribe.
-        if !call.outsider.is_internal() && call.is_subscription() && self.is_private(call) {
+        if call.origin.is_peer() && call.is_subscription() && self.is_private(call) {
             return false;
         }
         let describe = |caller, method| {
@@ -126,7 +127,7 @@ impl Host {
     fn operate(&self, key: &[u8], call: InboundCall) {
         let remote = self.router.remote();
         // The reply tells whether the grain is active, so the policy of `is_active` applies.
-        if !is_permitted(self, key, call.outsider.credentials()) {
+        if call.origin.is_peer() && !is_permitted(self, key, call.origin.credentials()) {
             return self.refuse_call(key, SendFault::Unauthorized, call);
         }
         if self.is_stateless() {

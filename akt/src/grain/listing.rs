@@ -12,11 +12,12 @@ use serde::{Deserialize, Serialize};
 use tokio::task::consume_budget;
 
 use crate::actor::call::caller::Credentials;
-use crate::actor::{AskFault, CallInfo, Caller, MessageContext, SendFault};
+use crate::actor::call::origin::Origin;
+use crate::actor::{AskFault, CallInfo, Caller, SendFault};
 use crate::base::join::try_join_all;
 use crate::base::limits;
 use crate::grain::activity::other_hosts;
-use crate::grain::client::{Gateway, Relayed, verified};
+use crate::grain::client::{Gateway, Relayed, verify};
 use crate::grain::route::no_service;
 use crate::grain::service::Service;
 use crate::grain::spec::{Grain, kind_of};
@@ -177,15 +178,11 @@ fn not_sent(fault: impl Into<SendFault>) -> OperationError {
 
 pub(super) fn serve(remote: &Remote, service: Weak<Service>) {
     remote.handle_identified(move |peer, permissions, mut request: List| {
-        if permissions != Permissions::MEMBER {
-            request.origin = Some(verified(&peer, permissions, request.origin.take()));
-        } else if !request.is_forwarded {
-            // As with calls, no policy applies to a client that has a member's certificate.
-            request.origin = None;
-        }
+        let is_verified = verify(&peer, permissions, &mut request.origin);
         let service = service.upgrade();
         async move {
             Relayed::new(match service {
+                _ if !is_verified => Err(OperationError::Unauthorized),
                 Some(service) => request.read(&service).await,
                 None => Err(not_sent(SendFault::Stopped)),
             })
@@ -216,8 +213,7 @@ fn query(
         } else {
             let members = system.extension::<Gateway>().and_then(|it| it.0.upgrade());
             let members = members.ok_or_else(|| not_sent(no_service(system)))?;
-            request.origin =
-                MessageContext::current().and_then(|it| it.caller().credentials().cloned());
+            request.origin = Origin::current().credentials().cloned();
             members.request_any(&request).await?
         };
         let mut next = None;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tracing::debug;
 
 use crate::actor::call::message_context::{MessageContext, Scope};
+use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::meter::Measure;
@@ -138,6 +139,8 @@ impl Router {
                     Some(_) => Some(context),
                     None => context.without_budget(),
                 }));
+                // A message without an origin must not get that of the code that redirects it.
+                let _origin = Origin::Unknown.enter();
                 let target = Target::Grain {
                     kind,
                     key: key.as_slice(),
@@ -146,7 +149,7 @@ impl Router {
                 };
                 let sent = TimeBudget::scope(budget, || self.send(owner, target, &mut *message));
                 let fault = sent.err()?;
-                message.inherit_context();
+                message.inherit_context(false);
                 (fault, Parcel::Message(message))
             }
         };

@@ -9,6 +9,7 @@ use std::time::{Duration, SystemTime};
 
 use futures_util::future::BoxFuture;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{Call, WireProtocol};
@@ -224,6 +225,9 @@ impl ClusterSchedule {
         timing: Timing,
         call: Call<'_, P, T, E>,
     ) -> Result<(), OperationError> {
+        if crate::actor::call::message_context::is_reading() {
+            return Err(invalid(crate::actor::SendFault::InRead));
+        }
         let (target, message) = call.into_parts();
         let mut loopback = Loopback::new(Encoding::Named);
         let service = &self.grains.service;
@@ -364,7 +368,10 @@ async fn fire(service: Arc<Service>, name: String, job: Job, due: u64) {
         return;
     }
     let began = time::now();
-    let send = |call| drop(service.call(service.coordinator().me, job.kind, &job.key, call));
+    let send = |mut call: crate::actor::InboundCall| {
+        call.origin = Origin::Service;
+        drop(service.call(service.coordinator().me, job.kind, &job.key, call));
+    };
     loop {
         match raw_ask(MethodId(job.method), job.body.clone(), send).await {
             Ok(RawReply::Ok) => return,

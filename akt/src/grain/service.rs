@@ -351,7 +351,7 @@ impl Service {
         };
         let is_own = from == self.coordinator().me;
         // A command has lost its origin, so a policy could not tell that it is from a client.
-        let has_policy = self.router.remote().is_some_and(Remote::has_call_policy);
+        let has_policy = self.router.remote().is_some_and(Remote::checks_calls);
         let is_unchecked = call.method == COMMAND && !is_own && has_policy;
         if is_unchecked || !self.permits_crossing(kind, key, &call) {
             let fault = SendFault::Unauthorized;

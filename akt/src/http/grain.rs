@@ -1,5 +1,6 @@
 //! Calls a grain's handler for a request.
 
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -15,14 +16,17 @@ use super::operation::{
     Answer, Input, Invocation, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs,
 };
 use super::problem::Problem;
+use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::remoting::transport::READ_EVENTS;
-use crate::actor::{AskFault, Outbound, PendingReply, Protocol, ReplySink, TypedRef, WireProtocol};
+use crate::actor::{
+    AskFault, InboundCall, Outbound, PendingReply, Protocol, ReplySink, TypedRef, WireProtocol,
+};
 use crate::base::time;
 use crate::grain::{EarlyRefusal, Grain, GrainExt, Grains};
 use crate::persistence::format::{Envelope, named_call};
-use crate::persistence::{key_alias, key_scope};
+use crate::persistence::key_alias;
 use crate::system::ActorSystem;
 use crate::wire::json::{Field, Fields};
 use crate::wire::{AlignedBuffer, Encoding, GrainKey, Method};
@@ -128,7 +132,7 @@ fn send<G: Grain>(
         // A decoded message would be encoded again for another node.
         None => {
             let arguments = coded.restore(encode_arguments::<G>(method, input.clone())?, &input);
-            G::Protocol::from_inbound(Box::new(named_call(method.id, arguments, sink)))
+            serialized::<G>(named_call(method.id, arguments, sink), invocation)
         }
         Some(key) => {
             let arguments = coded.restore(encode_arguments::<G>(method, input.clone())?, &input);
@@ -137,9 +141,7 @@ fn send<G: Grain>(
                 key: key.text.clone().into(),
                 body: key_alias::attach(&arguments, &key.notes),
             };
-            let mut envelope = envelope.into_call(sink);
-            key_scope::name_caller(&mut envelope, Some(invocation.context.clone().for_route()));
-            G::Protocol::from_inbound(Box::new(envelope))
+            serialized::<G>(envelope.into_call(sink), invocation)
         }
     };
     deliver::<G>(message, invocation)?;
@@ -159,9 +161,9 @@ fn decode<G: Grain>(
     input: Bytes,
     sink: Option<Box<dyn ReplySink>>,
 ) -> Result<G::Protocol, Problem> {
-    let mut call = named_call(method.id, input, sink);
-    // This runs the checks of the arguments' types.
-    call.is_from_client = true;
+    // This origin makes the checks of the arguments' types run. The decoded message does not keep it.
+    static OUTSIDE: LazyLock<Origin> = LazyLock::new(|| Origin::Peer(Arc::default()));
+    let call = named_call(method.id, input, sink).with_origin(OUTSIDE.clone());
     G::Protocol::decode(call)
         .map_err(|rejected| Problem::bad_arguments(method.name, rejected.into_fault()))
 }
@@ -173,8 +175,17 @@ pub(super) fn authorize_events<G: Grain>(invocation: &Invocation) -> BoxFuture<'
         method: READ_EVENTS,
     }
     .into_call(sink);
-    let sent = deliver::<G>(G::Protocol::from_inbound(Box::new(call)), invocation);
+    let sent = deliver::<G>(serialized::<G>(call, invocation), invocation);
     wait(sent.map(|()| outcome), invocation.timeout).boxed()
+}
+
+fn origin_of(invocation: &Invocation) -> Origin {
+    let named = invocation.context.origin().cloned();
+    named.map_or(Origin::Unknown, Origin::for_route)
+}
+
+fn serialized<G: Grain>(call: InboundCall, invocation: &Invocation) -> G::Protocol {
+    G::Protocol::from_inbound(Box::new(call.with_origin(origin_of(invocation))))
 }
 
 /// Does not wait for capacity, so that requests cannot pile up behind a full mailbox.
@@ -183,7 +194,10 @@ fn deliver<G: Grain>(message: G::Protocol, invocation: &Invocation) -> Result<()
     let budget = TimeBudget::until(time::later(time::now(), invocation.timeout));
     let budget = budget.in_context(Some(&invocation.context));
     let deliver = || grain.as_actor_ref().deliver(message);
-    let context = invocation.context.clone().for_route();
+    let context = invocation
+        .context
+        .clone()
+        .with_origin(origin_of(invocation));
     let sent = context.enter(|| TimeBudget::scope(Some(budget), deliver));
     sent.map_err(|unsent| AskFault::from(unsent.fault).into())
 }

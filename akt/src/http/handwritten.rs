@@ -40,8 +40,8 @@ impl Api {
     /// else an empty string. It does not see the calls that the route makes.
     ///
     /// Those calls come from the request's [`Caller`], also while the response's body is streamed, so
-    /// `#[on(call)]` hooks check them. To make a call as the service, use [`as_service`]. A task that the route
-    /// spawns acts as the service, unless you wrap its future in [`Caller::scope`].
+    /// `#[on(call)]` hooks check them. To make a call as the service, use [`as_service`](crate::actor::as_service). A task that the route
+    /// spawns has no privileges, unless you wrap its future in [`Caller::scope`].
     ///
     /// The whole body is read before the handler runs, within the [`body_limit`](Self::body_limit). A handler
     /// that exceeds the [`timeout`](Self::timeout) is dropped with 504, and one that panics gets 500. A 400 with
@@ -77,7 +77,7 @@ impl Api {
     ///
     /// It is like [`route`](Self::route), but neither `authenticate` nor the policy runs, and any site may post to it.
     /// Its calls come from an [anonymous](Caller::anonymous) caller. Once it has checked a password or a
-    /// signature, it can use [`Caller::scope`] or [`as_service`].
+    /// signature, it can use [`Caller::scope`] or [`as_service`](crate::actor::as_service).
     ///
     /// ```
     /// # fn example(api: akt::http::Api) -> akt::http::Api {
@@ -101,22 +101,6 @@ impl Api {
         });
         self
     }
-}
-
-/// Runs a call or any other future as the service itself, instead of as the request's caller.
-///
-/// Its calls are [internal](Caller::is_internal), which most `#[on(call)]` hooks allow, so the route must
-/// check the request first.
-///
-/// ```
-/// # use akt::actor::{Call, Protocol};
-/// # async fn example<P: Protocol + Send>(call: Call<'_, P, u64>) -> Result<u64, akt::http::Problem> {
-/// // `call` is what `account.deposit(cents)` returns.
-/// let balance = akt::http::as_service(call).await?;
-/// # Ok(balance) }
-/// ```
-pub fn as_service<F: IntoFuture>(future: F) -> impl Future<Output = F::Output> {
-    Caller::INTERNAL.scope(future)
 }
 
 #[derive(Clone, Copy)]
@@ -196,7 +180,7 @@ impl Guard {
         let mut request = Request::from_parts(parts, Body::from(body));
         DefaultBodyLimit::max(api.body_limit).apply(&mut request);
         let route = next.run(request);
-        let handled = AssertUnwindSafe(context.clone().scope(route)).catch_unwind();
+        let handled = AssertUnwindSafe(context.clone().around(route)).catch_unwind();
         let handled = time::within(timeout, handled).await;
         let response = handled
             .ok_or_else(|| Problem::from_fault(crate::actor::AskFault::Timeout))?

@@ -64,9 +64,9 @@ mod socket;
 mod unique_fields;
 mod versions;
 
+pub use crate::actor::as_service;
 pub use api::Api;
 pub use extract::IdempotencyKey;
-pub use handwritten::as_service;
 pub use method::HttpHandlers;
 #[doc(hidden)]
 pub use method::{HttpError, HttpMethod, PlainData, RequiresPlainData};

@@ -190,7 +190,7 @@ pub(super) fn message_context(headers: &HeaderMap, caller: Caller) -> MessageCon
     // A middleware may have set a context or entered a span.
     let context = match MessageContext::current() {
         Some(context) => context.with_caller(caller),
-        None => MessageContext::of_caller(caller),
+        None => MessageContext::of_origin(caller.into_origin()),
     };
     let Some(parent) = header(headers, "traceparent").filter(|_| context.trace().is_none()) else {
         return context;

@@ -22,6 +22,7 @@ use super::path::RoutePath;
 use super::problem::{Class, Problem};
 use super::versions::VERSIONS_PARAMETER;
 use super::{Api, client, events, handwritten, measures, middleware, query, request, socket};
+use crate::actor::call::origin::Origin;
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
 use crate::wire::json::{Direction, Json, Rendered, Shape};
@@ -141,7 +142,9 @@ impl Service {
         let caller = match authenticate {
             Authenticate::Sync(authenticate) => authenticate(parts),
             Authenticate::Async(authenticate) => {
-                let caller = time::within(self.api.timeout, authenticate(parts)).await;
+                // The function is the service's own code, and there is no caller yet.
+                let lookup = Origin::Service.around(Box::pin(async { authenticate(parts).await }));
+                let caller = time::within(self.api.timeout, lookup).await;
                 let timed_out = || Problem::new(Class::NOT_DELIVERED, "authentication timed out");
                 // The call was not sent, even if the outcome of the lookup is unknown.
                 match caller.ok_or_else(timed_out)? {
@@ -151,7 +154,7 @@ impl Service {
             }
         };
         // No request may pass for the cluster itself.
-        let caller = caller.filter(|caller| !caller.is_internal());
+        let caller = caller.filter(|caller| caller.credentials().is_some());
         caller.ok_or_else(|| Class::UNAUTHENTICATED.into())
     }
 

@@ -215,7 +215,7 @@ async fn signal<S: Saga, T: SagaSignal>(
 }
 
 async fn result<S: Saga>(saga: SagaRef<S>, invocation: Invocation) -> Result<Answer, Problem> {
-    let result = invocation.context.scope(saga.result());
+    let result = invocation.context.around(saga.result());
     let ended = pin!(time::within(invocation.timeout, result));
     let shutting_down = pin!(invocation.system.shutting_down());
     let Either::Left((Some(result), _)) = select(ended, shutting_down).await else {

@@ -11,6 +11,7 @@ use bytes::{Buf, Bytes};
 use super::record_kind::RecordKind;
 use super::{StoreError, StoreErrorKind};
 use crate::actor::WhenFull;
+use crate::actor::call::origin::Origin;
 use crate::actor::remoting::transport::{
     DUE, ENVELOPE, ERASE_DROPPED, KEYED, SAVE, TASK, TRANSACTION, WAKE,
 };
@@ -551,8 +552,8 @@ impl Envelope {
                 activation: body.try_get_u64().ok()?,
                 token: body.try_get_u64().ok()?,
             },
-            SAVE if call.outsider.is_internal() => Self::Save,
-            ERASE_DROPPED if call.outsider.is_internal() => Self::EraseDropped { from: body },
+            SAVE if call.origin == Origin::Service => Self::Save,
+            ERASE_DROPPED if call.origin == Origin::Service => Self::EraseDropped { from: body },
             TASK => Self::Task(body),
             TRANSACTION if body.len() == size_of::<u32>() => Self::Load {
                 method: MethodId(body.try_get_u32().ok()?),
@@ -563,6 +564,7 @@ impl Envelope {
     }
 }
 
+/// Returns a call of the service. One that is made for someone else needs [`InboundCall::with_origin`].
 pub(crate) fn named_call(
     method: MethodId,
     body: Bytes,
@@ -577,8 +579,7 @@ pub(crate) fn named_call(
         sink,
         deadline: None,
         when_full: WhenFull::Reject,
-        outsider: crate::actor::Caller::INTERNAL,
-        is_from_client: false,
+        origin: Origin::Service,
         checks_arguments: false,
         extras: None,
     }

@@ -2,7 +2,8 @@
 //!
 //! The entity does this when it opens a call, so it holds for every way in. A caller's key is stored under a
 //! hash of the caller and the key. The service's key is stored as it is, and so is that of a call of unknown
-//! origin, such as one from `main`.
+//! origin, such as one from `main`. Unknown callers cannot be told apart, and a program must find its keys again
+//! when it moves a call into a handler or `as_service`. A call hook runs before a key is looked up.
 //!
 //! akt 0.1 stored every key as it is, and recorded no [`Owner`]. Such a record may belong to any caller who
 //! gives its key, so the call does not run again, but it gets the reply only if the record is
@@ -14,7 +15,7 @@ use super::digest::Digest;
 use super::format::{SAGA_KEY_PREFIX, note};
 use super::key_alias::HTTP_KEY_PREFIX;
 use crate::actor::durable::methods::Canonical;
-use crate::actor::{Caller, InboundCall, MessageContext};
+use crate::actor::{Caller, InboundCall};
 use crate::base::identity::Identity;
 
 const CALLER_KEY_PREFIX: &str = "akt.caller/";
@@ -27,23 +28,13 @@ pub(crate) enum Owner {
     Caller,
 }
 
-/// Puts the sender's context in an envelope with a key, if its caller has keys of its own. An entity looks a key
-/// up before the context of a local message is entered, and must find the same caller then.
-pub(crate) fn name_caller(envelope: &mut InboundCall, context: Option<MessageContext>) {
-    if let Some(context) = context
-        && context.caller().credentials().is_some()
-    {
-        envelope.extras.get_or_insert_default().context = Some(context);
-    }
-}
-
 /// A caller who has keys of its own.
 pub(crate) struct KeyScope(Caller);
 
 impl KeyScope {
     /// Returns `None` for a call that uses the service's keys.
     pub(crate) fn of(call: &InboundCall) -> Option<Self> {
-        let caller = call.context_with_caller()?.caller().clone();
+        let caller = call.origin.caller();
         caller.credentials().is_some().then_some(Self(caller))
     }
 

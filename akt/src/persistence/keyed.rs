@@ -8,6 +8,8 @@ use bytes::Bytes;
 
 use super::format::{Envelope, check_idempotency_key};
 use super::key_alias::{self, KeyNotes};
+use crate::actor::call::caller_scope::{NotACall, NotSentUseScope};
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::target::{Activations, DefaultTimeout, OptionsSource};
 use crate::actor::remoting::loopback::Loopback;
@@ -104,6 +106,8 @@ impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
     }
 }
 
+impl<P, T, E> NotACall<NotSentUseScope> for KeyedCall<P, T, E> {}
+
 impl<P: WireProtocol, T, E> fmt::Debug for KeyedCall<P, T, E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("KeyedCall")
@@ -152,8 +156,8 @@ impl<P: WireProtocol> Keyed<P> {
             key: self.key.clone(),
             body: key_alias::attach(&call.body, &self.notes),
         };
-        let mut envelope = envelope.into_call(call.sink.take());
-        super::key_scope::name_caller(&mut envelope, crate::actor::MessageContext::current());
+        let envelope = envelope.into_call(call.sink.take());
+        let envelope = envelope.with_origin(Origin::current());
         Ok(P::from_inbound(Box::new(envelope)))
     }
 }

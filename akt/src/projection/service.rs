@@ -20,6 +20,7 @@ use super::record::{Control, Record};
 use super::runner::Runner;
 use super::stall::Backlog;
 use super::{Added, ProjectionError, identity, import, renamed};
+use crate::actor::call::origin::Origin;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::join::join_all;
 use crate::base::limits::{
@@ -343,7 +344,7 @@ impl Registered {
         let runner = Runner::new(self, heads, signal, Arc::clone(&progress));
         let backfiller = Backfiller::new(Arc::clone(&runner.definition), system.clone());
         let backfills = backfiller.run(assigned).boxed();
-        let runner = runner.run().boxed();
+        let runner = Origin::Service.around(runner.run().boxed());
         let renames = renamed::check(cluster.clone(), Arc::clone(&store), kind).boxed();
         let task = task::spawn_on(system.runtime(), async move {
             tokio::select! {

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::sync::atomic::Ordering::Relaxed;
 
+use crate::actor::call::origin::Origin;
 use crate::base::panic;
 use crate::base::text::Sanitized;
 use crate::cluster::service::framing::Reader;
@@ -68,6 +69,7 @@ impl<'a> Receiver<'a> {
             let namespace = driver.namespaces.lock().get(&publication.type_id).cloned();
             self.sink = namespace.and_then(|namespace| namespace.sink(publication.topic));
         }
+        let _origin = publication.is_from_service.then(|| Origin::Service.enter());
         let mut accepted = None;
         panic::contain(|| {
             accepted = self

@@ -22,6 +22,7 @@ pub(super) const PUBLISH: u8 = 1;
 const WANTS_ACK: u8 = 1;
 const HAS_FINGERPRINT: u8 = 2;
 const HAS_ID: u8 = 4;
+const IS_FROM_SERVICE: u8 = 8;
 
 /// The messages that a subscription selects.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -72,6 +73,8 @@ impl Interest {
 /// One node's copy of a message.
 pub(super) struct Publication<'a> {
     pub(super) wants_ack: bool,
+    /// Otherwise, the subscribers' call hooks see an unknown caller.
+    pub(super) is_from_service: bool,
     pub(super) type_id: u64,
     pub(super) topic: &'a str,
     /// `None` if the payload uses the named encoding.
@@ -88,6 +91,7 @@ impl<'a> Publication<'a> {
         out.put_u8(
             flag(self.wants_ack, WANTS_ACK)
                 | flag(self.fingerprint.is_some(), HAS_FINGERPRINT)
+                | flag(self.is_from_service, IS_FROM_SERVICE)
                 | flag(self.id.is_some(), HAS_ID),
         );
         out.put_u64_le(self.type_id);
@@ -120,6 +124,7 @@ impl<'a> Publication<'a> {
         };
         Some(Self {
             wants_ack: has(WANTS_ACK),
+            is_from_service: has(IS_FROM_SERVICE),
             type_id,
             topic,
             fingerprint,

@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use arc_swap::{ArcSwap, Guard};
 use tokio::sync::oneshot;
 
+use crate::actor::call::origin::Origin;
 use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::service::bridge::has_prefix;
@@ -256,6 +257,7 @@ impl Publisher {
         let mut push = |outbox: &Outbox, groups, ack: Option<oneshot::Sender<bool>>| {
             let publication = Publication {
                 wants_ack: ack.is_some(),
+                is_from_service: Origin::current() == Origin::Service,
                 type_id: self.type_id,
                 topic: topic.name(),
                 fingerprint,

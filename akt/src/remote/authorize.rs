@@ -4,6 +4,7 @@ use std::ops::BitOr;
 
 use rustls::pki_types::CertificateDer;
 
+use crate::actor::call::caller::Credentials;
 use crate::remote::proto::cbor;
 use crate::remote::quic::identity::Identity;
 
@@ -22,12 +23,17 @@ impl Permissions {
     pub const MANAGE: Self = Self(4);
     /// Exchange the topics and replicated data that cross datacenters.
     pub const REPLICATE: Self = Self(8);
-    /// Name the user on whose behalf a call is made, as a client that serves HTTP does. See
+    /// Name the user on whose behalf a call is made, as a client that serves HTTP does. Without
+    /// this permission, a call for a user is refused. See
     /// [`MessageContext::with_caller`](crate::actor::MessageContext::with_caller).
     pub const DELEGATE: Self = Self(16);
-    /// The most that a node of another datacenter can be granted.
+    /// What a node of another datacenter is granted by default. It can also be granted `DELEGATE`.
     pub(crate) const FOREIGN: Self = Self(15);
+    /// The most that a client can be granted, whatever its certificate.
+    pub(super) const CLIENT: Self =
+        Self(Self::CALL.0 | Self::SPAWN.0 | Self::MANAGE.0 | Self::DELEGATE.0);
     /// Everything, including joining the cluster under any address. Members trust each other fully.
+    /// A client is never a member, so it gets `CALL | SPAWN | MANAGE | DELEGATE` instead.
     pub const MEMBER: Self = Self(u8::MAX);
 
     /// Returns `true` if all of `other` is permitted.
@@ -37,6 +43,25 @@ impl Permissions {
 
     pub(super) fn intersection(self, other: Self) -> Self {
         Self(self.0 & other.0)
+    }
+
+    /// Returns the caller of a call that `peer`, which is no member, makes for `named`. Returns `None` if that
+    /// is a user or has claims, and the peer may not pass those on.
+    pub(crate) fn verify(
+        self,
+        peer: &Credentials,
+        named: Option<Credentials>,
+    ) -> Option<Credentials> {
+        let Credentials { user, claims, .. } = named.unwrap_or_default();
+        let names_someone = user.is_some() || !claims.is_empty();
+        if names_someone && !self.contains(Self::DELEGATE) {
+            return None;
+        }
+        Some(Credentials {
+            user,
+            claims,
+            ..peer.clone()
+        })
     }
 }
 

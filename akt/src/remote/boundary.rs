@@ -43,10 +43,10 @@ impl Trust {
         self
     }
 
-    /// Limits what the datacenter may do here. The default and the maximum is
-    /// `CALL | SPAWN | MANAGE | REPLICATE`. Without `CALL`, it cannot find this datacenter's members.
+    /// Sets what the datacenter may do here. The default is `CALL | SPAWN | MANAGE | REPLICATE`, and the
+    /// maximum adds `DELEGATE`. Without `CALL`, it cannot find this datacenter's members.
     pub fn permissions(mut self, permissions: Permissions) -> Self {
-        self.permissions = permissions.intersection(Permissions::FOREIGN);
+        self.permissions = permissions.intersection(Permissions::FOREIGN | Permissions::DELEGATE);
         self
     }
 }
@@ -128,18 +128,22 @@ impl Core {
         self.hello.foreign(theirs)
     }
 
-    /// Returns the permissions of a peer, which is foreign if it names a datacenter.
+    /// Returns the permissions of the peer at `addr`, which is foreign if it names a datacenter.
     pub(super) fn permissions_in(
         &self,
         foreign: Option<&str>,
+        addr: SocketAddr,
         certificate: &PeerCertificate,
     ) -> Result<Permissions, Refusal> {
-        let granted = self.permissions_of(certificate);
-        let Some(boundary) = &self.hooks.boundary else {
-            return Ok(granted);
-        };
-        let limited = boundary.limit(certificate, granted, foreign);
-        limited.map_err(|text| Refusal::new(RefusalReason::Unauthorized, text))
+        let mut granted = self.permissions_of(certificate);
+        if let Some(boundary) = &self.hooks.boundary {
+            let limited = boundary.limit(certificate, granted, foreign);
+            granted = limited.map_err(|text| Refusal::new(RefusalReason::Unauthorized, text))?;
+        }
+        if granted == Permissions::MEMBER && is_client(addr) {
+            return Ok(Permissions::CLIENT);
+        }
+        Ok(granted)
     }
 
     /// Returns the permissions of a new connection. A foreign peer must not use the address of
@@ -151,7 +155,7 @@ impl Core {
     ) -> Result<Permissions, Refusal> {
         let foreign = self.foreign(theirs);
         let addr = theirs.node.addr;
-        let permissions = self.permissions_in(foreign, certificate)?;
+        let permissions = self.permissions_in(foreign, addr, certificate)?;
         let is_taken = || {
             self.admitted(addr)
                 .is_some_and(|peer| peer.is_linked() && peer.datacenter().as_deref() != foreign)

@@ -45,6 +45,10 @@ pub struct RemoteBuilder {
 pub(crate) struct Hooks {
     pub(super) authorize: Box<Authorize>,
     pub(super) authorize_call: Option<Box<CallPolicy>>,
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(super) allows_unchecked_calls: bool,
+    /// Set while another member has a policy that this node lacks.
+    pub(super) lacks_call_policy: Arc<std::sync::atomic::AtomicBool>,
     pub(super) propagator: Option<Arc<dyn Propagator>>,
     pub(super) boundary: Option<Boundary>,
 }
@@ -76,6 +80,8 @@ impl RemoteBuilder {
             hooks: Hooks {
                 authorize: Box::new(PeerCertificate::default_permissions),
                 authorize_call: None,
+                allows_unchecked_calls: false,
+                lacks_call_policy: Arc::default(),
                 propagator: None,
                 boundary: None,
             },
@@ -222,7 +228,8 @@ impl RemoteBuilder {
     ///
     /// A refused call fails with [`Unauthorized`](crate::actor::SendFault::Unauthorized), and activates
     /// nothing. Calls from members are not checked. The policy must not block, and a panic refuses the
-    /// call. Set it on every member.
+    /// call. While any member has a policy, a member without one refuses all such calls, unless it
+    /// [allows unchecked calls](Self::allow_unchecked_calls).
     ///
     /// For a saga, the kind is its `NAME` and the key its ID. Allow only `start`, `signal`, `status`,
     /// `result`, `history`, `control`, `signal_existing` and `result_existing`, as needed; its other handlers
@@ -240,6 +247,22 @@ impl RemoteBuilder {
         policy: impl Fn(&CallInfo) -> bool + Send + Sync + 'static,
     ) -> Self {
         self.hooks.authorize_call = Some(Box::new(policy));
+        self
+    }
+
+    /// Lets a member without [`authorize_call`](Self::authorize_call) serve clients and other datacenters, although
+    /// other members have a policy. Use it to add or remove a policy in a rolling deploy.
+    ///
+    /// To add a policy, first deploy this setting, and then replace it with the policy. To remove one, first
+    /// replace it with this setting, and then delete the setting.
+    ///
+    /// ```
+    /// # fn example(remote: akt::remote::RemoteBuilder) -> akt::remote::RemoteBuilder {
+    /// remote.allow_unchecked_calls()
+    /// # }
+    /// ```
+    pub fn allow_unchecked_calls(mut self) -> Self {
+        self.hooks.allows_unchecked_calls = true;
         self
     }
 

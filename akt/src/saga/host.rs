@@ -531,7 +531,7 @@ fn stored<S: Saga>(
     ctx: &mut Ctx<Host<S>>,
 ) -> Option<Bytes> {
     if let Some(check) = check
-        && !ctx.caller().is_internal()
+        && ctx.caller().credentials().is_some()
         && let Err(refusal) = check(&payload, &ctx.system())
     {
         ctx.entity().put(Err(rejected(refusal)));

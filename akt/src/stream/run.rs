@@ -10,6 +10,7 @@ use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tracing::Instrument;
 
+use crate::actor::call::reading::inherit;
 use crate::base::text::Sanitized;
 use crate::dispatch::task;
 use crate::stream::engine::shutdown::{self, State};
@@ -71,7 +72,7 @@ fn start<R: Send + 'static>(
             log_unobserved(&error);
         }
     };
-    task::spawn_on(system.runtime(), run.in_current_span());
+    task::spawn_on(system.runtime(), inherit(run.boxed()).in_current_span());
     handle
 }
 

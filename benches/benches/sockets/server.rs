@@ -79,7 +79,8 @@ pub async fn run(framework: Framework) {
     println!("{}", listener.local_addr().unwrap().port());
     if framework == Framework::Akt {
         let room = Box::pin(with_akt::start(listener)).await;
-        reply_to_requests(|number| assert!(room.publish(number).tell().is_ok())).await;
+        let publish = |number| assert!(room.publish(number).tell().is_ok());
+        akt::actor::as_service(reply_to_requests(publish)).await;
     } else {
         let channel = with_axum::start(listener, framework == Framework::TunedAxum);
         reply_to_requests(|number| with_axum::publish(&channel, number)).await;

@@ -72,7 +72,7 @@ pub async fn start(listener: TcpListener) -> RoomRef {
         .grain::<Room>();
     let node = node.start().await.unwrap();
     let room = node.grain::<Room>(0);
-    room.topic().await.unwrap();
+    akt::actor::as_service(room.topic()).await.unwrap();
     let app: Router = Api::new(node.system())
         .grain::<Room>()
         .broadcasts::<Room, Token>()

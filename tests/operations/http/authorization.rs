@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use akt::actor::{CallInfo, Caller, MessageContext, SendFault};
-use akt::datacenter::{DatacenterConfig, InMemory};
+use akt::actor::{CallInfo, Caller, MessageContext, SendFault, as_service};
+use akt::datacenter::{DatacenterConfig, InMemory, Trust};
 use akt::grain::{GrainKind, IsActiveError};
 use akt::prelude::*;
 use akt::remote::{ActorKind, Permissions, RemoteBuilder, Spawnable};
@@ -127,7 +127,7 @@ fn hook_precedes_the_stored_reply() {
     };
     let lock = |is_locked| {
         let vault = server.system.grain::<Vault>("ada".into());
-        server.runtime.wait(async { vault.lock(is_locked).await })
+        server.runtime.wait(as_service(vault.lock(is_locked)))
     };
     problem(&open("bob"), 403, "forbidden");
     problem(
@@ -146,13 +146,14 @@ fn hook_precedes_the_stored_reply() {
 fn refused_reminder_is_retried() {
     TestKit::builder().grain::<Vault>().run(async |kit| {
         let vault = kit.grain::<Vault>("ada".into());
-        vault.open_later().await.unwrap();
-        assert_eq!(vault.lock(true).await, Ok(0));
-        assert_eq!(vault.open().await, denied());
+        let lock = |is_locked| as_service(vault.lock(is_locked));
+        as_service(vault.open_later()).await.unwrap();
+        assert_eq!(lock(true).await, Ok(0));
+        assert_eq!(as_service(vault.open()).await, denied());
         kit.time().advance(Duration::from_secs(3610)).await;
-        assert_eq!(vault.lock(false).await, Ok(0));
+        assert_eq!(lock(false).await, Ok(0));
         kit.time().advance(Duration::from_secs(600)).await;
-        assert_eq!(vault.lock(false).await, Ok(1));
+        assert_eq!(lock(false).await, Ok(1));
     });
 }
 
@@ -290,24 +291,58 @@ async fn member_without_the_policy_of_the_others_warns_once() {
 }
 
 #[tokio::test]
-async fn client_with_a_members_certificate_is_reported_once() {
-    const WARNING: &str = "a client has a member's certificate";
-    let warnings = Warnings::capture();
+async fn member_without_the_policy_of_the_others_serves_no_client() {
+    let owner = member(host(), None).start().await.unwrap();
+    let web = client("web", &owner).await;
+    let account = web.grain::<Account>("closed".into());
+    assert_eq!(account.deposit(1).await, Ok(1));
+
+    let strict = member(bare(), Some(&owner)).remote(with_policy);
+    let strict = strict.start().await.unwrap();
+    let members = owner.cluster().wait_for_members(2, PATIENCE);
+    members.await.unwrap();
+    assert_eq!(account.deposit(1).await, denied());
+    let refused = Err(IsActiveError::Ask(SendFault::Unauthorized.into()));
+    assert_eq!(web.is_active::<Account>(&"closed".into()).await, refused);
+    let own = strict.grain::<Account>("closed".into());
+    assert_eq!(own.deposit(1).await, Ok(2));
+
+    strict.shutdown().await;
+    let is_served = async || account.balance().await == Ok(2);
+    eventually("no member has a policy", is_served).await;
+}
+
+#[tokio::test]
+async fn member_that_allows_unchecked_calls_serves_during_a_deploy() {
+    let owner = member(host(), None).remote(RemoteBuilder::allow_unchecked_calls);
+    let owner = owner.start().await.unwrap();
+    let strict = member(bare(), Some(&owner)).remote(with_policy);
+    let _strict = strict.start().await.unwrap();
+    let members = owner.cluster().wait_for_members(2, PATIENCE);
+    members.await.unwrap();
+    let web = client("web", &owner).await;
+    let account = web.grain::<Account>("closed".into());
+    assert_eq!(account.deposit(1).await, Ok(1));
+}
+
+#[tokio::test]
+async fn client_with_a_members_certificate_is_no_member() {
     let node = member(host(), None).remote(with_policy);
     let node = node.start().await.unwrap();
-    let restricted = client("web", &node).await;
-    let closed = |client: &Client| client.grain::<Account>("closed".into());
-    assert_eq!(closed(&restricted).deposit(1).await, denied());
-    assert!(!warnings.take().contains(WARNING));
-    for expected in [1, 0] {
-        let trusted = Client::builder("shop")
-            .contacts([addr(&node)])
-            .identity(Identity::development(PHRASE).unwrap())
-            .remote(|remote| remote.bind("127.0.0.1:0"));
-        let trusted = trusted.start().await.unwrap();
-        closed(&trusted).deposit(1).await.unwrap();
-        assert_eq!(warnings.take().matches(WARNING).count(), expected);
-    }
+    let client = Client::builder("shop")
+        .contacts([addr(&node)])
+        .identity(Identity::development(PHRASE).unwrap())
+        .remote(|remote| remote.bind("127.0.0.1:0"));
+    let client = client.start().await.unwrap();
+    let account = |key: &str| client.grain::<Account>(key.into());
+    assert_eq!(as_service(account("closed").deposit(1)).await, denied());
+    assert_eq!(account("open").deposit(1).await, Ok(1));
+
+    let probe = client.grain::<Probe>((1, "a".into()));
+    let own = as_service(probe.caller()).await.unwrap();
+    assert!(own.starts_with("-/-/"), "{own}");
+    let named = Caller::new("ada").scope(probe.caller()).await.unwrap();
+    assert!(named.starts_with("ada/-/"), "{named}");
 }
 
 #[tokio::test]
@@ -383,12 +418,8 @@ async fn forwarded_call_keeps_its_origin() {
     let owner = owner.start().await.unwrap();
     let entry = member(bare(), Some(&owner)).start().await.unwrap();
     let client = client("web", &entry).await;
-    let admin = MessageContext::new().with_caller(Caller::new("admin"));
     let probe = client.grain::<Probe>((1, "a".into()));
-    assert_eq!(
-        admin.scope(async { probe.caller().await }).await.unwrap(),
-        "-/-/web"
-    );
+    assert_eq!(probe.caller().await.unwrap(), "-/-/web");
     assert_eq!(
         client.grain::<Account>("closed".into()).balance().await,
         denied()
@@ -406,24 +437,50 @@ fn only_a_delegate_names_its_users() {
         })
     });
     let node = runtime.wait(node.start()).unwrap();
-    for (name, seen, status) in [
-        ("web", "-/-/web", 403),
-        ("gateway", "ada/customer/gateway", 200),
-    ] {
+    for (name, status) in [("web", 403), ("gateway", 200)] {
         let client = runtime.wait(client(name, &node));
         let router = api(client.system()).authorize(authenticate, |_| true);
         let server = Server::start(&runtime, client.system(), 0, router);
-        assert_eq!(
-            reply(
-                server
-                    .begin("GET", "/Probe/1%2Fa/caller", &[ADA], "")
-                    .response()
-            ),
-            seen
-        );
+        let seen = server.begin("GET", "/Probe/1%2Fa/caller", &[ADA], "");
+        let seen = seen.response();
+        assert_eq!(seen.status, status);
+        if status == 200 {
+            assert_eq!(reply(seen), "ada/customer/gateway");
+        }
         let opened = server.post_with("/Vault/ada/open", &[ADA, "Idempotency-Key: 1"], json!({}));
         assert_eq!(opened.status, status);
         server.stop();
+
+        // A call that names nobody needs no delegate.
+        let probe = client.grain::<Probe>((1, "a".into()));
+        let anonymous = runtime.wait(Caller::anonymous().scope(probe.caller()));
+        assert_eq!(anonymous.unwrap(), format!("-/-/{name}"));
+    }
+}
+
+#[tokio::test]
+async fn user_reaches_another_datacenter_only_if_that_grants_delegate() {
+    let plane = InMemory::new(Duration::from_secs(60));
+    let start = async |name: &str, other: Trust| {
+        let config = DatacenterConfig::new(name, plane.clone())
+            .trust([other])
+            .refresh_interval(Duration::from_millis(100));
+        let node = member(host(), None).datacenter(config);
+        node.start().await.unwrap()
+    };
+    let delegate = Permissions::CALL | Permissions::DELEGATE;
+    let eu = start("eu", Trust::new("us").permissions(delegate)).await;
+    let us = start("us", Trust::new("eu")).await;
+    for (from, to, is_passed_on) in [(&us, "eu", true), (&eu, "us", false)] {
+        let datacenter = from.datacenters().unwrap().get(to);
+        let probe = datacenter.grain::<Probe>((1, "a".into()));
+        eventually("they are connected", async || probe.caller().await.is_ok()).await;
+        let seen = Caller::new("ada").scope(probe.caller()).await;
+        if is_passed_on {
+            assert!(seen.unwrap().starts_with("ada/"));
+        } else {
+            assert_eq!(seen, denied());
+        }
     }
 }
 

@@ -231,7 +231,7 @@ fn calls_come_from_the_caller_unless_the_route_chooses_another() {
     let server = start();
     for (path, own) in [("/callers", "ada/customer/"), ("/public/callers", "-/-/")] {
         let seen = reply(send(&server, &format!("GET {path}"), &[ADA]));
-        let expected = json!([own, "internal", "eve/-/", own, own, "internal"]);
+        let expected = json!([own, "internal", "eve/-/", own, own, "-/-/"]);
         assert_eq!(seen, expected, "{path}");
     }
 }

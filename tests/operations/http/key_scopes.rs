@@ -6,7 +6,7 @@ use akt::actor::{AskError, Caller};
 use akt::datacenter::{DatacenterConfig, InMemory};
 use akt::http::as_service;
 use akt::persistence::MemoryStore;
-use akt::persistence::store::{EntityId, Store, Write};
+use akt::persistence::store::{EntityId, IndexedStore, Store, Write};
 use akt::prelude::*;
 use akt::remote::Permissions;
 use akt::wire::KeyBytes;
@@ -205,6 +205,23 @@ async fn stored_text_never_changes_and_is_useless_to_the_service() {
     let row = store.activate(vec![entity()]).await.unwrap().remove(0);
     let is_stored = |name: &[u8]| name.ends_with(STORED.as_bytes());
     assert!(row.records.iter().any(|record| is_stored(&record.name)));
+}
+
+/// The records of a caller's key and of the service's, each with the note of its owner.
+#[tokio::test(start_paused = true)]
+async fn key_record_format_with_owners() {
+    let store = MemoryStore::new();
+    let node = host().system(|system| system.wall_clock_from(std::time::UNIX_EPOCH));
+    let node = node.store(store.clone()).start().await.unwrap();
+    let account = account(&node);
+    deposit_as(Caller::new("ada"), &account, "k").await.unwrap();
+    deposit(&account, "k").await.unwrap();
+
+    let records = store.scan(&entity(), b"k", b"l", 9).await.unwrap();
+    let parts = records.into_iter().flat_map(|it| [it.name, it.data]);
+    let written: Vec<u8> = parts.flatten().collect();
+    let golden = concat!(env!("CARGO_MANIFEST_DIR"), "/compat/owned-keys-1.bin");
+    assert_eq!(written, std::fs::read(golden).unwrap());
 }
 
 /// Returns a store with a deposit for each key, in records without an owner, as akt 0.1 wrote them.

@@ -22,6 +22,7 @@ mod memory;
 mod metrics;
 mod middleware;
 pub mod nginx;
+mod origins;
 mod reads;
 mod releases;
 mod requests;

@@ -7,6 +7,8 @@ use akt::crdt::{Consistency, GCounter, Key};
 use akt::grain::live::Broadcast;
 use akt::http::Api;
 use akt::prelude::*;
+use akt::stream::{Source, sink};
+use akt::testkit::TestKit;
 use akt_tests::support::Wait;
 use serde_json::json;
 
@@ -20,7 +22,9 @@ impl Broadcast for Ping {
     const NAME: &'static str = "ping";
 }
 
-const WRITES: [&str; 11] = [
+const WRITES: [&str; 13] = [
+    "protocol",
+    "stream",
     "tell",
     "send",
     "ask",
@@ -34,6 +38,22 @@ const WRITES: [&str; 11] = [
     "replicate",
 ];
 const READS: [&str; 4] = ["balance", "status", "replica", "caller"];
+
+#[protocol]
+trait Counts {
+    fn count(&self);
+}
+
+#[actor]
+struct Tally(u32);
+
+#[handlers(Counts)]
+impl Tally {
+    #[handler]
+    pub fn count(&mut self) {
+        self.0 += 1;
+    }
+}
 
 fn outcome<T>(result: Result<T, impl Display>) -> String {
     result.map_or_else(|error| error.to_string(), |_| "done".to_owned())
@@ -72,6 +92,16 @@ async fn attempt<G: akt::grain::Grain>(effect: &str, ctx: &Ctx<G>) -> String {
             data.update(&visits, Consistency::Local, |visits| visits.increment(1))
                 .await,
         ),
+        "protocol" => {
+            let tally = ctx.system().spawn(Tally(0)).await.unwrap();
+            let counts: CountsRef = tally.narrow();
+            outcome(counts.count().await)
+        }
+        "stream" => {
+            let deposits =
+                Source::iter([1]).ask(1, account, |account, cents| account.deposit(cents));
+            outcome(deposits.run(&ctx.system(), sink::collect()).await)
+        }
         "balance" => outcome(account.balance().await),
         "status" => outcome(saga.status().await),
         "replica" => outcome(data.get(&visits, Consistency::Local).await),
@@ -99,6 +129,12 @@ impl Page {
     #[handler(http(get))]
     pub fn at_once(&self, ctx: &Ctx<Self>) -> String {
         outcome(ctx.grain::<Account>("a".into()).deposit(1).tell())
+    }
+
+    #[handler(http(get))]
+    pub fn schedule(&self, ctx: &Ctx<Self>) {
+        let account = ctx.grain::<Account>("a".into());
+        account.deposit(1).after(Duration::from_millis(1)).unwrap();
     }
 
     #[handler(http(get))]
@@ -165,4 +201,18 @@ fn read_can_read_and_a_later_post_can_write() {
         let outcome = reply(server.post("/Page/1/write", json!({ "effect": effect })));
         assert_eq!(outcome, "done", "{effect}");
     }
+}
+
+#[test]
+fn read_cannot_write_through_the_scheduler() {
+    TestKit::builder()
+        .grain::<Page>()
+        .grain::<Account>()
+        .run(async |kit| {
+            kit.grain::<Page>(1).schedule().await.unwrap();
+            let account = kit.grain::<Account>("a".into());
+            account.deposit(10).after(Duration::from_millis(1)).unwrap();
+            kit.time().advance(Duration::from_secs(1)).await;
+            assert_eq!(account.balance().await, Ok(10));
+        });
 }

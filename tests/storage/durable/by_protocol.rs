@@ -54,17 +54,18 @@ async fn check_calls(caller: &ActorSystem, host: &Node, first: u64) {
     assert_eq!(from.post(10).await, Ok(10));
     assert_eq!(from.post(-11).await, Err(AskError::Handler("short".into())));
 
-    // A key is the same key through either reference.
+    // A key is the same key through either reference. A client has its own keys.
+    let typed = |key| caller.grain::<Purse>(key);
     for _ in 0..2 {
         assert_eq!(from.post(5).idempotency_key("k").await, Ok(15));
     }
-    assert_eq!(own_from.post(5).idempotency_key("k").await, Ok(15));
+    assert_eq!(typed(first).post(5).idempotency_key("k").await, Ok(15));
 
     for _ in 0..2 {
         let transfer = caller.transaction((from.post(-3), to.post(3)));
         assert_eq!(transfer.idempotency_key("t").await, Ok((12, 3)));
     }
-    let transfer = host.transaction((own_from.post(-3), own_to.post(3)));
+    let transfer = caller.transaction((typed(first).post(-3), typed(first + 1).post(3)));
     assert_eq!(transfer.idempotency_key("t").await, Ok((12, 3)));
 
     let overdrawn = caller.transaction((to.post(13), from.post(-13))).await;

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use akt::actor::{Caller, MessageContext};
-use akt_tests::support::Warnings;
 
 use crate::durable::fixtures::*;
 
@@ -48,7 +47,6 @@ macro_rules! assert_from_stranger {
             stranger().scope($call).await,
             stranger().scope(async { $call.await }).await,
             stranger().enter(|| $call.into_future()).await,
-            stranger().scope(stranger().enter(|| $call.into_future())).await,
         ];
         for (way, reply) in replies.into_iter().enumerate() {
             let reply = format!("{reply:?}");
@@ -60,7 +58,6 @@ macro_rules! assert_from_stranger {
 #[tokio::test(start_paused = true)]
 async fn every_kind_of_call_keeps_its_caller() {
     let (node, ticket) = start().await;
-    let warnings = Warnings::capture();
     let mut keys = (0_u32..).map(|number| number.to_string());
     assert_from_stranger!(
         ticket.viewer(),
@@ -71,7 +68,6 @@ async fn every_kind_of_call_keeps_its_caller() {
         node.transaction(vec![ticket.viewer()]),
         node.transaction(vec![ticket.viewer()]).into_future(),
     );
-    assert_eq!(warnings.take(), "");
 }
 
 #[tokio::test(start_paused = true)]
@@ -84,43 +80,4 @@ async fn ask_that_is_sent_late_keeps_its_caller() {
         assert_eq!(reply, expected);
     }
     assert_eq!(ticket.relay().await, expected);
-}
-
-#[tokio::test(start_paused = true)]
-async fn call_that_misses_its_scope_is_logged_once() {
-    let (_node, ticket) = start().await;
-    let errors = Warnings::capture_from(tracing::Level::ERROR);
-    macro_rules! assert_logged {
-        ($($mistake:expr),* $(,)?) => {$(
-            drop($mistake.await);
-            let count = errors.take().matches("does not come from").count();
-            assert_eq!(count, 1, "{}", stringify!($mistake));
-        )*};
-    }
-    let admin = MessageContext::new().with_caller(Caller::new("admin"));
-    assert_logged!(
-        stranger().scope(ticket.viewer().into_future()),
-        stranger().scope(ticket.viewer().timeout(LONG).into_future()),
-        stranger().scope(ticket.viewer().idempotency_key("key").timeout(LONG)),
-        stranger().scope(tokio::time::timeout(LONG, ticket.viewer())),
-        stranger().scope(join_all([ticket.viewer().into_future()])),
-        admin.scope(async { stranger().scope(ticket.viewer().into_future()).await }),
-        stranger().enter(|| ticket.viewer()),
-        stranger().enter(|| ticket.viewer().timeout(LONG)),
-    );
-}
-
-#[tokio::test(start_paused = true)]
-async fn deliberate_internal_calls_are_not_logged() {
-    let (_node, ticket) = start().await;
-    let warnings = Warnings::capture();
-    let service = || MessageContext::new().with("tenant", "acme");
-    let sent = || ticket.viewer().into_future();
-    assert_eq!(service().scope(sent()).await, Ok(None));
-    let as_service = stranger().scope(async {
-        assert_eq!(service().scope(ticket.viewer()).await, Ok(None));
-        assert_eq!(service().enter(sent).await, Ok(None));
-    });
-    as_service.await;
-    assert_eq!(warnings.take(), "");
 }

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::time::UNIX_EPOCH;
 
-use akt::persistence::store::IndexedStore;
+use akt::persistence::store::{IndexedStore, Store, Write};
 use serde::{Deserialize, Serialize};
 
 use crate::durable::evolution::deploy;
@@ -230,16 +230,40 @@ async fn skipped_field_or_untagged_variant_is_no_new_release() {
 
 /// A change to these hashes would make a retry after an upgrade look like other arguments.
 #[tokio::test(start_paused = true)]
-async fn key_record_format_1() {
+async fn key_record_formats() {
+    // The first format lacks the note of a key's owner, which has this size.
+    const NOTE_BYTES: usize = 20;
     let store = MemoryStore::new();
-    let builder = builder(store.clone()).system(|system| system.wall_clock_from(UNIX_EPOCH));
-    let node = builder.grain::<Shop>().start().await.unwrap();
+    let start = || {
+        let builder = builder(store.clone()).system(|system| system.wall_clock_from(UNIX_EPOCH));
+        builder.grain::<Shop>().start()
+    };
+    let node = start().await.unwrap();
     let shop = node.grain::<Shop>("a".into());
     for codec in [Codec::Json, Codec::Cbor, Codec::Protobuf] {
         place(&shop, codec, order([2, 1], 1)).await.unwrap();
     }
     let id = entity("Shop", "a");
     let records = store.scan(&id, b"k", b"l", 9).await.unwrap();
-    let written: Vec<u8> = records.into_iter().flat_map(|record| record.data).collect();
-    assert_eq!(written, include_bytes!("../../compat/coded-keys-1.bin"));
+    let written = Vec::from_iter(records.iter().flat_map(|record| record.data.clone()));
+    assert_eq!(written, include_bytes!("../../compat/coded-keys-2.bin"));
+    node.shutdown().await;
+
+    let mut first: &[u8] = include_bytes!("../../compat/coded-keys-1.bin");
+    let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let mut write = Write::new(id, row.epoch, row.sequence);
+    for mut record in records {
+        let (data, rest) = first.split_at(record.data.len() - NOTE_BYTES);
+        record.data = data.into();
+        write.put.push(record);
+        first = rest;
+    }
+    assert!(first.is_empty());
+    store.commit(vec![write]).await.unwrap();
+    let node = start().await.unwrap();
+    let shop = node.grain::<Shop>("a".into());
+    for codec in [Codec::Json, Codec::Cbor, Codec::Protobuf] {
+        assert_eq!(place(&shop, codec, order([2, 1], 1)).await, Ok(()));
+        assert_eq!(kind(place(&shop, codec, order([1, 2], 1)).await), KeyReused);
+    }
 }

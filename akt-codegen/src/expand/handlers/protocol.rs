@@ -7,7 +7,7 @@ use syn::ext::IdentExt;
 use crate::expand::generics;
 use crate::expand::handlers::context::{Block, sent};
 use crate::expand::handlers::{implement, options};
-use crate::model::handlers::{Handler, Parameter, Reply};
+use crate::model::handlers::{Handler, HookEvent, Parameter, Reply};
 use crate::parse::reply::may_be_alias;
 
 /// Declares the enum.
@@ -84,6 +84,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     let refused = reply_checks(block, handlers);
     let gating = gating(block, handlers);
     let failing = failing_reply(block, handlers);
+    let checks_caller = checks_caller(block);
     let inline = options::inline(block, handlers);
     let immediate = options::immediate(block, handlers);
     let names = handlers.iter().map(|handler| {
@@ -95,6 +96,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     quote! {
         #head #akt::Protocol for #protocol_ty #clause {
             #option_items
+            #checks_caller
             #inline
             #immediate
             fn method(&self) -> &'static ::core::primitive::str {
@@ -136,6 +138,17 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
             #shown
         }
     }
+}
+
+/// Generates `Protocol::CHECKS_CALLER` for an actor that has a call hook or reads its caller.
+fn checks_caller(block: &Block<'_>) -> Option<TokenStream> {
+    let mut hooks = block.model.hooks.iter();
+    let has_hook = hooks.any(|hook| hook.event == HookEvent::Call);
+    (has_hook || block.model.reads_caller).then(|| {
+        quote!(
+            const CHECKS_CALLER: ::core::primitive::bool = true;
+        )
+    })
 }
 
 /// Generates `Protocol::inner_reference`, through which a stream watches the actor that it calls.

@@ -109,6 +109,7 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __AccountProtocol {
+        const CHECKS_CALLER: ::core::primitive::bool = true;
         #[inline]
         fn is_immediate(&self) -> ::core::primitive::bool {
             true

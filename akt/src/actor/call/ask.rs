@@ -244,7 +244,6 @@ impl<T, E> Future for Ask<T, E> {
 
     #[inline]
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        self.state.check_scope();
         // An actor that has replied may already be reserved for inline execution by another caller.
         if let Some(ticket) = self.state.ticket.take()
             && !self.receiver.is_done()

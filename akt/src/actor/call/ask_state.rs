@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use crate::actor::call::caller_scope::{CallerTag, keep_caller, report_ask_sent_outside};
+use crate::actor::call::caller_scope::keep_caller;
 use crate::actor::call::deadline::Deadline;
 use crate::actor::call::deferred_send::DeferredSend;
 use crate::actor::call::message_context::is_gated;
@@ -47,8 +47,6 @@ pub(super) struct AskState {
     pub(super) extras: Option<Box<AskExtras>>,
     /// The callee was idle, runs next on this worker, and has a handler that cannot wait.
     runs_next: bool,
-    /// The caller in whose scope the ask was made, or last polled.
-    caller: Option<CallerTag>,
 }
 
 /// Returns how long an ask waits for a handler that declares a timeout.
@@ -197,32 +195,8 @@ impl AskState {
         }
     }
 
-    /// Logs an error if the ask is polled for another caller than the one for whom it was sent.
-    #[inline]
-    pub(super) fn check_scope(&mut self) {
-        if let Some(polled_for) = CallerTag::current() {
-            self.check_caller(polled_for);
-        }
-    }
-
-    #[cold]
-    fn check_caller(&mut self, polled_for: CallerTag) {
-        let is_unsent = self.extras.as_ref().is_some_and(|extras| {
-            matches!(extras.sending, Sending::Waiting(_) | Sending::Gated(_))
-        });
-        let is_for_caller = match self.caller.replace(polled_for) {
-            Some(made_for) => made_for == polled_for,
-            // The polls in this scope send it.
-            None => is_unsent,
-        };
-        if !is_for_caller {
-            report_ask_sent_outside();
-        }
-    }
-
     #[cold]
     fn inherit_context(&mut self) {
-        self.caller = CallerTag::current();
         if let Some(deadline) = MessageContext::current().and_then(|context| context.deadline()) {
             self.ends_after(deadline.saturating_duration_since(time::now()));
         }

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-/// The verified origin of a call: a user, a peer's certificate, or the cluster itself.
+use super::origin::Origin;
+
+/// The verified origin of a call: the service itself, a user, a peer's certificate, or an unknown caller.
 ///
 /// A handler reads it with [`Ctx::caller`](crate::actor::Ctx::caller). It belongs to one message, so
 /// the calls that the handler makes are [internal](Self::is_internal). Clones are cheap.
@@ -18,7 +20,14 @@ use std::sync::Arc;
 /// assert!(!Caller::anonymous().is_internal());
 /// ```
 #[derive(Clone, PartialEq, Eq)]
-pub struct Caller(Option<Arc<Credentials>>);
+pub struct Caller(Who);
+
+#[derive(Clone, PartialEq, Eq)]
+enum Who {
+    Service,
+    Unknown,
+    Known(Arc<Credentials>),
+}
 
 /// What is known about a caller outside the cluster. Members send it to each other.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,7 +41,8 @@ pub(crate) struct Credentials {
 }
 
 impl Caller {
-    pub(crate) const INTERNAL: Self = Self(None);
+    pub(crate) const INTERNAL: Self = Self(Who::Service);
+    pub(crate) const UNKNOWN: Self = Self(Who::Unknown);
 
     /// Creates the caller for a user whom the application has authenticated. The name must be
     /// unique across tenants, because it scopes the user's idempotency keys.
@@ -52,64 +62,88 @@ impl Caller {
 
     /// Adds a verified fact, such as a role or a tenant. Claims are sent with each remote call.
     #[must_use]
-    pub fn with_claim(mut self, name: impl Into<String>, value: impl Into<String>) -> Self {
-        let credentials = Arc::make_mut(self.0.get_or_insert_default());
-        credentials.claims.insert(name.into(), value.into());
-        self
+    pub fn with_claim(self, name: impl Into<String>, value: impl Into<String>) -> Self {
+        let mut known = match self.0 {
+            Who::Known(known) => known,
+            Who::Service | Who::Unknown => Arc::default(),
+        };
+        let claims = &mut Arc::make_mut(&mut known).claims;
+        claims.insert(name.into(), value.into());
+        Self::known(known)
     }
 
-    /// Returns `true` for a call from this process or from a member of the cluster, including
-    /// timers, reminders, durable sends and the steps of sagas.
+    /// Returns `true` if akt knows that the service made the call: in a handler, hook, timer, pipe, stored
+    /// call, saga, task or projection of a member, or in [`as_service`](crate::actor::as_service).
+    ///
+    /// A call from other code, such as `main` or a spawned task, is not internal and has no user.
     #[must_use]
     pub fn is_internal(&self) -> bool {
-        self.0.is_none()
+        self.0 == Who::Service
     }
 
     /// Returns the authenticated user.
     #[must_use]
     pub fn user(&self) -> Option<&str> {
-        self.0.as_ref()?.user.as_deref()
+        self.credentials()?.user.as_deref()
     }
 
     /// Returns the value of a [claim](Self::with_claim).
     #[must_use]
     pub fn claim(&self, name: &str) -> Option<&str> {
-        self.0.as_ref()?.claims.get(name).map(String::as_str)
+        self.credentials()?.claims.get(name).map(String::as_str)
     }
 
     /// Returns the DNS names and URIs in the certificate of the client or foreign node that made the
     /// call. It is empty for other callers.
     #[must_use]
     pub fn certificate_names(&self) -> &[String] {
-        self.0.as_ref().map_or(&[], |own| &own.certificate_names)
+        self.credentials().map_or(&[], |own| &own.certificate_names)
     }
 
     /// Returns the other datacenter that the call came from.
     #[must_use]
     pub fn datacenter(&self) -> Option<&str> {
-        self.0.as_ref()?.datacenter.as_deref()
+        self.credentials()?.datacenter.as_deref()
     }
 
     #[cfg(feature = "http")]
     pub(crate) fn claims(&self) -> impl Iterator<Item = (&String, &String)> {
-        self.0.iter().flat_map(|own| &own.claims)
+        self.credentials().into_iter().flat_map(|own| &own.claims)
     }
 
     pub(crate) fn from_credentials(credentials: Credentials) -> Self {
-        Self(Some(Arc::new(credentials)))
+        Self::known(Arc::new(credentials))
     }
 
-    #[cfg(any(feature = "remote", feature = "persistence"))]
+    pub(super) fn known(credentials: Arc<Credentials>) -> Self {
+        Self(Who::Known(credentials))
+    }
+
+    /// Returns `None` for the service and for an unknown caller.
     pub(crate) fn credentials(&self) -> Option<&Credentials> {
-        self.0.as_deref()
+        match &self.0 {
+            Who::Known(credentials) => Some(credentials),
+            Who::Service | Who::Unknown => None,
+        }
+    }
+
+    /// Returns the origin of a call that the application's code makes for this caller.
+    pub(crate) fn into_origin(self) -> Origin {
+        match self.0 {
+            Who::Service => Origin::Service,
+            Who::Unknown => Origin::Unknown,
+            Who::Known(credentials) => Origin::Named(credentials),
+        }
     }
 }
 
 impl fmt::Debug for Caller {
     /// Omits the claims, which may be confidential.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.is_internal() {
-            return f.write_str("Caller(internal)");
+        match self.0 {
+            Who::Service => return f.write_str("Caller(internal)"),
+            Who::Unknown => return f.write_str("Caller(unknown)"),
+            Who::Known(_) => {}
         }
         f.debug_struct("Caller")
             .field("user", &self.user())

@@ -1,63 +1,69 @@
-//! Keeps a call with the caller for whom it was made, and reports calls that miss their scope.
-//!
-//! A call that loses its caller counts as internal, which most authorization checks allow.
+//! Runs code for a caller, and refuses at compile time the calls that a scope would miss.
 
-use std::any::type_name;
-use std::cell::Cell;
-use std::num::NonZeroU32;
+use std::fmt::Debug;
 
 use futures_util::future::BoxFuture;
-use xxhash_rust::const_xxh3::xxh3_64;
 
+use super::ask::{Call, TimedCall};
+use super::expiry::ExpiringCall;
+use super::message_context::named_origin;
+use super::origin::Origin;
 use crate::actor::{Caller, MessageContext};
 
-thread_local! {
-    static CURRENT: Cell<Option<CallerTag>> = const { Cell::new(None) };
-}
+/// What a scope can run: a call that is not sent yet, an `async` block or the future of an `async fn`.
+///
+/// An [`Ask`](crate::actor::Ask) has been sent before the scope begins, and so has the call inside
+/// `timeout(limit, call)` or `join_all(asks)`. Such a future implements `Debug`, which an `async` block
+/// does not. Both impls apply to it, so the compiler refuses it as ambiguous. Make the call inside a block:
+///
+/// ```
+/// # use akt::actor::{Call, Caller, Protocol};
+/// # async fn example<P: Protocol + Send>(call: Call<'_, P, u64>, limit: std::time::Duration) {
+/// let reply = Caller::new("ada").scope(async { tokio::time::timeout(limit, call).await }).await;
+/// # }
+/// ```
+///
+/// ```compile_fail,E0283
+/// # use akt::actor::{Call, Caller, Protocol};
+/// # async fn example<P: Protocol + Send>(call: Call<'_, P, u64>, limit: std::time::Duration) {
+/// let reply = Caller::new("ada").scope(tokio::time::timeout(limit, call)).await;
+/// # }
+/// ```
+pub trait NotSentYet<Check>: IntoFuture {}
 
-/// A hash of a caller's user, small enough for each ask to keep. A collision only loses a log line.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) struct CallerTag(NonZeroU32);
+/// Selects the impl that applies to every type.
+#[derive(Debug)]
+pub enum Accepted {}
 
-impl CallerTag {
-    /// Returns the tag of the innermost scope that names a caller. A scope without one does not hide
-    /// it, because that is how a route deliberately acts as the service.
-    #[inline]
-    pub(super) fn current() -> Option<Self> {
-        CURRENT.get()
-    }
-}
+/// Names the mistake in the compiler's list of ambiguous impls.
+#[derive(Debug)]
+pub enum AlreadySentUseAnAsyncBlock {}
 
-/// A guard that restores the thread's previous tag on drop.
-pub(super) struct CallerScope(Option<CallerTag>);
+impl<F: IntoFuture> NotSentYet<Accepted> for F {}
 
-impl CallerScope {
-    #[allow(
-        clippy::cast_possible_truncation,
-        reason = "any bits of a hash will do"
-    )]
-    pub(super) fn enter(caller: &Caller) -> Option<Self> {
-        if caller.is_internal() {
-            return None;
-        }
-        let hash = xxh3_64(caller.user().unwrap_or_default().as_bytes());
-        Some(Self(
-            CURRENT.replace(Some(CallerTag(NonZeroU32::MIN | hash as u32))),
-        ))
-    }
-}
+impl<F: Future + Debug> NotSentYet<AlreadySentUseAnAsyncBlock> for F {}
 
-impl Drop for CallerScope {
-    fn drop(&mut self) {
-        CURRENT.set(self.0);
-    }
-}
+/// What the closure of [`MessageContext::enter`] can return: anything but a call that is not sent yet, which
+/// would be sent outside the context. It works like [`NotSentYet`].
+pub trait NotACall<Check> {}
+
+/// Names the mistake in the compiler's list of ambiguous impls.
+#[derive(Debug)]
+pub enum NotSentUseScope {}
+
+impl<R> NotACall<Accepted> for R {}
+
+impl<P, T, E> NotACall<NotSentUseScope> for Call<'_, P, T, E> {}
+
+impl<P, T, E> NotACall<NotSentUseScope> for TimedCall<'_, P, T, E> {}
+
+impl<P, T, E> NotACall<NotSentUseScope> for ExpiringCall<'_, P, T, E> {}
 
 impl Caller {
-    /// Runs a call or any other future for this caller, and keeps the current trace and baggage.
+    /// Runs a call or an `async` block for this caller, and keeps the current trace and baggage.
     ///
-    /// A spawned task does not inherit its spawner's caller, so its calls are [internal](Self::is_internal)
-    /// unless it has a scope of its own. See [`MessageContext::scope`] for the details.
+    /// A spawned task does not inherit its spawner's caller, so its calls have no privileges unless it has
+    /// a scope of its own. A call that [has been sent already](NotSentYet) does not compile.
     ///
     /// ```
     /// # fn example(caller: akt::actor::Caller) {
@@ -66,43 +72,40 @@ impl Caller {
     /// }));
     /// # }
     /// ```
-    pub fn scope<F: IntoFuture>(self, future: F) -> impl Future<Output = F::Output> {
+    #[rustfmt::skip] // rustc quotes the line of the bound, with its hint.
+    pub fn scope<F, Check>(self, future: F) -> impl Future<Output = F::Output>
+    where
+        F: NotSentYet<Check>, // this was sent before the scope began: make the call inside `async { … }`
+    {
         let context = MessageContext::current().map(MessageContext::handed_on);
-        context.unwrap_or_default().with_caller(self).scope(future)
+        context.unwrap_or_default().with_caller(self).around(future)
     }
 }
 
-/// Returns the current context if it names a caller.
-pub(super) fn context_with_caller() -> Option<MessageContext> {
-    CallerTag::current()?;
-    MessageContext::current().filter(|context| !context.caller().is_internal())
+/// Runs a call or an `async` block as the service itself, so that its calls are [internal](Caller::is_internal).
+///
+/// Use it in `main`, in a test or in a task of your own. Most `#[on(call)]` hooks allow internal calls, so a
+/// route must check its request first.
+///
+/// ```
+/// # use akt::actor::{AskError, Call, Protocol};
+/// # async fn example<P: Protocol + Send>(call: Call<'_, P, u64>) -> Result<u64, AskError> {
+/// // `call` is what `account.deposit(cents)` returns.
+/// let balance = akt::actor::as_service(call).await?;
+/// # Ok(balance) }
+/// ```
+#[rustfmt::skip] // rustc quotes the line of the bound, with its hint.
+pub fn as_service<F, Check>(future: F) -> impl Future<Output = F::Output>
+where
+    F: NotSentYet<Check>, // this was sent before the scope began: make the call inside `async { … }`
+{
+    Caller::INTERNAL.scope::<F, Check>(future)
 }
 
 /// Makes a future that sends a call do so for the current caller, wherever it is polled.
 pub(crate) fn keep_caller<'a, T: 'a>(sending: BoxFuture<'a, T>) -> BoxFuture<'a, T> {
-    match context_with_caller() {
-        Some(context) => Box::pin(context.scope(sending)),
-        None => sending,
-    }
-}
-
-pub(super) fn report_ask_sent_outside() {
-    if context_with_caller().is_some() {
-        tracing::error!(
-            "an ask was sent before its scope began, so it does not come from the scope's caller; \
-             pass the call itself to `scope`, or make it inside `scope(async {{ … }})`"
-        );
-    }
-}
-
-/// Reports a closure of [`MessageContext::enter`] that returns a call without sending it.
-pub(super) fn report_if_unsent<R>() {
-    // `enter` accepts any type, so no trait can tell. A name that is not recognized only loses a log line.
-    let name = type_name::<R>().split('<').next().unwrap_or_default();
-    if name.starts_with("akt::") && (name.ends_with("Call") || name.ends_with("::Transaction")) {
-        tracing::error!(
-            "`enter` returned a call that is not sent yet, so it does not come from the context's \
-             caller; use `scope(call)` instead"
-        );
+    match named_origin().and_then(|_| MessageContext::current()) {
+        Some(context) => Box::pin(context.around(sending)),
+        None => Box::pin(Origin::current().around(sending)),
     }
 }

@@ -7,8 +7,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use crate::actor::call::ask::Call;
-use crate::actor::call::caller_scope::context_with_caller;
-use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::message_context::{MessageContext, named_origin};
 use crate::actor::error::{AskError, TellError};
 use crate::actor::traits::Protocol;
 use crate::base::time;
@@ -81,7 +80,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> ExpiringCall<
     /// # Cancellation
     /// See [`Call::send`].
     pub async fn send(self) -> Result<(), TellError<P>> {
-        self.context().scope(self.call.send()).await
+        self.context().around(self.call.send()).await
     }
 }
 
@@ -96,10 +95,10 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
         let mut context = self.context();
         Box::pin(async move {
             // The future may have been created first, and then passed to a scope.
-            if let Some(scope) = context_with_caller() {
-                context = context.with_caller(scope.caller().clone());
+            if let Some(origin) = named_origin() {
+                context = context.with_origin(origin);
             }
-            context.scope(self.call).await
+            context.around(self.call).await
         })
     }
 }

@@ -13,7 +13,8 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use crate::actor::call::caller::Caller;
-use crate::actor::call::caller_scope::{CallerScope, report_if_unsent};
+use crate::actor::call::caller_scope::{NotACall, NotSentYet};
+use crate::actor::call::origin::Origin;
 use crate::actor::call::requester::Requester;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::trace;
@@ -49,11 +50,8 @@ pub struct MessageContext {
     inner: Arc<Inner>,
     /// The expiry of this message. It does not propagate.
     expiry: Option<Instant>,
-    /// The origin of this message. It does not propagate.
-    caller: Caller,
-    /// A generated HTTP route has made this call. It does not propagate.
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
-    is_from_route: bool,
+    /// The origin of this message, if it is set. It does not propagate.
+    origin: Option<Origin>,
 }
 
 impl Default for MessageContext {
@@ -334,49 +332,49 @@ impl MessageContext {
         Self {
             inner,
             expiry: None,
-            caller: Caller::INTERNAL,
-            is_from_route: false,
+            origin: None,
         }
-    }
-
-    /// Marks a call of a generated HTTP route, which a host refuses if its own handler is private.
-    #[cfg(feature = "remote")]
-    pub(crate) fn for_route(self) -> Self {
-        Self {
-            is_from_route: true,
-            ..self
-        }
-    }
-
-    #[cfg(feature = "remote")]
-    pub(crate) fn is_from_route(&self) -> bool {
-        self.is_from_route
     }
 
     /// Makes the calls that are sent in this context come from `caller`, for
     /// [`Ctx::caller`] and `#[on(call)]`. Use it in a route that has authenticated a user.
     ///
-    /// Unlike the rest of the context, handlers do not pass the caller on. A member accepts it from
-    /// other members, and from clients with `Permissions::DELEGATE`.
+    /// Unlike the rest of the context, handlers do not pass the caller on. A context without a caller keeps
+    /// that of the code around it. A client or another datacenter needs `Permissions::DELEGATE` to name a user.
     #[must_use]
     pub fn with_caller(self, caller: Caller) -> Self {
-        Self { caller, ..self }
+        self.with_origin(caller.into_origin())
     }
 
-    /// Returns a context that only names a caller. It does not allocate.
-    pub(crate) fn of_caller(caller: Caller) -> Self {
+    pub(crate) fn with_origin(self, origin: Origin) -> Self {
+        Self {
+            origin: Some(origin),
+            ..self
+        }
+    }
+
+    /// Returns a context that only has an origin. It does not allocate.
+    pub(crate) fn of_origin(origin: Origin) -> Self {
         static EMPTY: LazyLock<Arc<Inner>> = LazyLock::new(Arc::default);
-        Self::from_inner(Arc::clone(&EMPTY)).with_caller(caller)
+        Self::from_inner(Arc::clone(&EMPTY)).with_origin(origin)
     }
 
-    pub(crate) fn caller(&self) -> &Caller {
-        &self.caller
+    /// Returns the context of a local message that is sent now.
+    pub(crate) fn for_message(checks_caller: bool) -> Option<Self> {
+        if checks_caller {
+            return Origin::current().attach(Self::current(), true);
+        }
+        Self::current()
+    }
+
+    pub(crate) fn origin(&self) -> Option<&Origin> {
+        self.origin.as_ref()
     }
 
     /// Returns `true` if the message has this context only to identify its sender.
     pub(crate) fn is_only_caller(&self) -> bool {
         let inner = &self.inner;
-        (!self.caller.is_internal() || inner.token.is_some() || inner.is_delivery)
+        (self.origin.is_some() || inner.token.is_some() || inner.is_delivery)
             && inner.deadline.is_none()
             && inner.trace.is_none()
             && inner.trace_state.is_none()
@@ -408,7 +406,7 @@ impl MessageContext {
             .map(|(key, value)| (&**key, &**value))
     }
 
-    /// Runs a call or any other future in this context.
+    /// Runs a call or an `async` block in this context.
     ///
     /// ```
     /// # use akt::actor::{AskError, Call, Caller, MessageContext, Protocol};
@@ -418,13 +416,21 @@ impl MessageContext {
     /// # }
     /// ```
     ///
-    /// An [`Ask`](crate::actor::Ask) has already been sent, so the context does not apply to it. If
-    /// the context has a caller, awaiting such an ask in the scope logs an error. A task that
-    /// `future` spawns is outside the scope.
+    /// A call that [has been sent already](NotSentYet) does not compile. A task that `future` spawns is
+    /// outside the scope.
     ///
     /// # Cancellation
     /// This is cancel safe if `future` is.
-    pub async fn scope<F: IntoFuture>(self, future: F) -> F::Output {
+    #[rustfmt::skip] // rustc quotes the line of the bound, with its hint.
+    pub fn scope<F, Check>(self, future: F) -> impl Future<Output = F::Output>
+    where
+        F: NotSentYet<Check>, // this was sent before the scope began: make the call inside `async { … }`
+    {
+        self.around(future)
+    }
+
+    /// Like [`scope`](Self::scope), for any future.
+    pub(crate) async fn around<F: IntoFuture>(self, future: F) -> F::Output {
         // Converting a call sends it.
         let mut future = pin!(self.clone().run(|| future.into_future()));
         poll_fn(|cx| self.clone().run(|| future.as_mut().poll(cx))).await
@@ -432,18 +438,31 @@ impl MessageContext {
 
     /// Calls `run` in this context, which applies to the messages that are sent before it returns.
     /// For a call or a future that is awaited later, use [`scope`](Self::scope).
-    pub fn enter<R>(self, run: impl FnOnce() -> R) -> R {
-        if !self.caller.is_internal() {
-            report_if_unsent::<R>();
-        }
+    #[rustfmt::skip] // rustc quotes the line of the bound, with its hint.
+    pub fn enter<R, Check>(self, run: impl FnOnce() -> R) -> R
+    where
+        R: NotACall<Check>, // this call would be sent outside the context: use `scope(call)`
+    {
         self.run(run)
     }
 
-    fn run<R>(self, run: impl FnOnce() -> R) -> R {
-        let _caller = CallerScope::enter(&self.caller);
+    fn run<R>(mut self, run: impl FnOnce() -> R) -> R {
+        // A scope that only sets a deadline or a trace must not drop the caller.
+        if self.origin.is_none() {
+            self.origin = named_origin();
+        }
         let _entered = Scope::enter(Some(self));
         run()
     }
+}
+
+/// Returns the origin that the thread's context names.
+pub(crate) fn named_origin() -> Option<Origin> {
+    if FLAGS.get() & HAS_CONTEXT == 0 {
+        return None;
+    }
+    let named = CONTEXT.try_with(|current| current.borrow().as_ref()?.origin.clone());
+    named.ok().flatten()
 }
 
 impl fmt::Debug for MessageContext {
@@ -541,12 +560,16 @@ fn set_flag(flag: u8, value: bool) {
 /// Attaches the current context, if any, to the message.
 #[inline]
 pub(crate) fn carry<P: Protocol>(message: P) -> P {
-    if is_set() { put(message) } else { message }
+    if P::CHECKS_CALLER || is_set() {
+        put(message)
+    } else {
+        message
+    }
 }
 
 #[cold]
 fn put<P: Protocol>(message: P) -> P {
-    match MessageContext::current() {
+    match MessageContext::for_message(P::CHECKS_CALLER) {
         // One that comes from the stash has its own already.
         Some(context) => match message.uncarry() {
             Ok((message, own)) => message.carry(own),
@@ -576,9 +599,17 @@ impl<A> Ctx<A> {
     ///
     /// In other hooks than `#[on(call)]`, in callbacks, and for a message that the handler has
     /// forwarded, it is [internal](Caller::is_internal).
+    ///
+    /// Telling the service from an unknown caller costs each local call two allocations. So akt does it only for
+    /// a type that has an `#[on(call)]` hook, or whose own `#[handlers]` block calls `.caller()`. In any other
+    /// type, the caller has its user and its certificate, but is never internal.
     #[must_use]
     pub fn caller(&self) -> Caller {
-        let context = self.message_context();
-        context.map_or(Caller::INTERNAL, |context| context.caller)
+        let origin = self.message_context().and_then(|context| context.origin);
+        // The cell gives an origin to each message of a type that checks the caller.
+        match origin.unwrap_or(Origin::Service) {
+            Origin::Service if !self.base().vtable().checks_caller => Caller::UNKNOWN,
+            origin => origin.caller(),
+        }
     }
 }

@@ -8,6 +8,7 @@ mod deadline;
 pub(crate) mod deferred_send;
 pub(super) mod expiry;
 pub(crate) mod message_context;
+pub(crate) mod origin;
 pub(crate) mod reading;
 pub(crate) mod requester;
 pub(crate) mod time_budget;

@@ -73,6 +73,19 @@ impl<F: Future> Future for Marked<F> {
     }
 }
 
+/// Makes a future that moves to another task keep the current origin, and stay a read if this code is one.
+#[cfg(feature = "stream")]
+pub(crate) fn inherit<'a, T: 'a>(
+    future: futures_util::future::BoxFuture<'a, T>,
+) -> impl Future<Output = T> + Send + 'a {
+    let reads = is_reading();
+    let mut future = super::origin::Origin::current().around(future);
+    std::future::poll_fn(move |cx| {
+        let _reading = reads.then(Reading::enter);
+        Pin::new(&mut future).poll(cx)
+    })
+}
+
 /// Returns `true` unless a read may send `message`. A special message is akt's own, or wraps one that was checked.
 pub(crate) fn may_write<P: Protocol>(message: &P) -> bool {
     !message.is_special() && (!message.is_read_only() || message.takes_mutable_context())

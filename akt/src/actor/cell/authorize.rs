@@ -5,6 +5,8 @@ use std::ops::ControlFlow;
 use super::message::AnyMessage;
 use super::turn::Turn;
 use crate::actor::call::caller::{CallInfo, Caller};
+use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::origin::Origin;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::SendFault;
 use crate::actor::remoting::codec::decode_into;
@@ -48,9 +50,26 @@ impl Turn<'_> {
         Authorization::Refused
     }
 
+    /// Returns the message's context with its origin. That of a serialized call counts, whichever context has
+    /// wrapped it on its way, and a message without one is unknown.
+    pub(super) fn with_origin(
+        &self,
+        message: &mut dyn AnyMessage,
+        context: Option<MessageContext>,
+    ) -> Option<MessageContext> {
+        let checks_caller = self.vtable().checks_caller;
+        let has_origin = context.as_ref().is_some_and(|it| it.origin().is_some());
+        match message.serialized_origin() {
+            Some(origin) => origin.attach(context, checks_caller),
+            None if checks_caller && !has_origin => Origin::Unknown.attach(context, true),
+            None => context,
+        }
+    }
+
     pub(super) fn caller(&mut self) -> Caller {
         let context = self.extras_if_any().and_then(|own| own.context.as_ref());
-        context.map_or(Caller::INTERNAL, |context| context.caller().clone())
+        let origin = context.and_then(MessageContext::origin);
+        origin.map_or(Caller::UNKNOWN, Origin::caller)
     }
 
     /// A panic in the hook fails the message and the actor, like one in a handler.

@@ -86,16 +86,20 @@ impl Turn<'_> {
         if self.intercept(message, origin) {
             return;
         }
-        let context = match message.take_inbound() {
+        let (context, is_special) = match message.take_inbound() {
             Some(call) => {
                 let Some(call) = self.intercept_call(call, origin) else {
                     return;
                 };
-                let context = call.context_with_caller();
+                let context = call.context();
                 message.set_inbound(call);
-                context
+                (context, true)
             }
-            None => message.take_context().map(|context| *context),
+            None => {
+                let context = message.take_context().map(|context| *context);
+                let has_context = context.is_some();
+                (context, has_context)
+            }
         };
         let requester = context.as_ref().and_then(|it| it.requester().cloned());
         if let Some(requester) = &requester
@@ -103,7 +107,11 @@ impl Turn<'_> {
         {
             return self.refuse_overloaded(message, &origin);
         }
-        if let Some(context) = context.and_then(MessageContext::without_budget) {
+        let mut context = context.and_then(MessageContext::without_budget);
+        if is_special || self.vtable().checks_caller {
+            context = self.with_origin(message, context);
+        }
+        if let Some(context) = context {
             if context.has_expired() {
                 return self.expired(message, &origin);
             }

@@ -29,7 +29,7 @@ impl Counted {
     /// Enqueues a message with the thread's context, without waiting.
     pub(crate) fn offer(&self, message: &mut dyn Any) -> Result<(), SendFault> {
         let message = self.erase(message);
-        message.inherit_context();
+        message.inherit_context(self.base().vtable().checks_caller);
         self.offer_erased(message)
             .inspect_err(|_| drop(message.take_context()))
     }
@@ -48,7 +48,7 @@ impl Counted {
         if bound.rejects_while_draining(message) {
             return Err(SendFault::Stopped);
         }
-        message.inherit_context();
+        message.inherit_context(self.base().vtable().checks_caller);
         self.push(message)
             .inspect_err(|_| drop(message.take_context()))
     }

@@ -7,6 +7,7 @@ use std::any::Any;
 use std::fmt;
 
 use crate::actor::call::message_context::{MessageContext, is_set};
+use crate::actor::call::origin::Origin;
 use crate::actor::error::{SendFault, Unsent};
 use crate::actor::message::Signal;
 use crate::actor::options::HandlerOptions;
@@ -275,14 +276,32 @@ impl dyn AnyMessage {
         })
     }
 
-    /// Attaches the thread's context, unless the message already has one.
-    pub(crate) fn inherit_context(&mut self) {
-        if is_set()
-            && let Some(current) = MessageContext::current()
-        {
-            let own = self.take_context();
-            self.set_context(own.unwrap_or_else(|| Box::new(current)));
+    /// Attaches the thread's context, unless the message already has one. If the recipient `checks_caller`, the
+    /// context has the origin.
+    #[inline]
+    pub(crate) fn inherit_context(&mut self, checks_caller: bool) {
+        if checks_caller || is_set() {
+            self.attach_context(checks_caller);
         }
+    }
+
+    fn attach_context(&mut self, checks_caller: bool) {
+        let context = self.take_context().or_else(|| {
+            // A serialized call has its own origin.
+            let needs_origin = checks_caller && self.serialized_origin().is_none();
+            MessageContext::for_message(needs_origin).map(Box::new)
+        });
+        if let Some(context) = context {
+            self.set_context(context);
+        }
+    }
+
+    /// Returns the origin of an undecoded call that no context wraps.
+    pub(super) fn serialized_origin(&mut self) -> Option<Origin> {
+        let call = self.take_inbound()?;
+        let origin = call.origin.clone();
+        self.set_inbound(call);
+        Some(origin)
     }
 }
 

@@ -8,6 +8,7 @@ use futures_core::Stream;
 
 use crate::actor::call::ask::Call;
 use crate::actor::call::message_context::{Scope, carry};
+use crate::actor::call::origin::Origin;
 use crate::actor::call::trace::periodic_context;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::pending::streams::Attachment;
@@ -76,6 +77,8 @@ impl<A: Actor> Ctx<A> {
         let mut stream = Box::pin(stream);
         let poll_item = move |cx: &mut Context<'_>| {
             let _scope = Scope::enter(context.clone());
+            // The stream is polled as if no actor were running.
+            let _origin = Origin::Service.enter();
             let item = ready!(stream.as_mut().poll_next(cx));
             Poll::Ready(item.map(|item| {
                 Box::new(Some(carry(call(&me, item).into_message()))) as Box<dyn AnyMessage>

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use crate::actor::call::ask::Call;
-use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::vtable::state_at;
 use crate::actor::context::Ctx;
 use crate::actor::error::TellError;
@@ -84,10 +83,10 @@ impl<A: Actor> Ctx<A> {
             None => message,
         };
         // Otherwise, an external caller's call would return from the stash as the actor's own.
-        let message = if caller.is_internal() {
-            message
-        } else {
-            message.carry(Box::new(MessageContext::of_caller(caller)))
+        let checks_caller = self.base().vtable().checks_caller;
+        let message = match caller.into_origin().attach(None, checks_caller) {
+            Some(context) => message.carry(Box::new(context)),
+            None => message,
         };
         self.stash_message(Box::new(Some(message)), id);
         self.publish_stash();

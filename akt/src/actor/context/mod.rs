@@ -30,6 +30,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::pending::in_flight::Later;
 use crate::actor::cell::{Base, current, setup};
 use crate::actor::durable::ticket::after_commit;
@@ -422,9 +423,10 @@ impl<A> Ctx<A> {
     /// ends with a strict grain's lease.
     fn spawn_owned(&self, task: impl Future<Output = ()> + Send + 'static) -> TaskHandle {
         let task: BoxFuture<'static, ()> = match MessageContext::current() {
-            Some(context) => Box::pin(context.scope(task)),
+            Some(context) => Box::pin(context.around(task)),
             None => Box::pin(task),
         };
+        let task: BoxFuture<'static, ()> = Box::pin(Origin::Service.around(task));
         #[cfg(feature = "cluster")]
         let task = crate::actor::grant::while_valid(task);
         self.base().services().spawn_task(after_commit(task))

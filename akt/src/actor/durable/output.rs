@@ -13,6 +13,7 @@ use super::ticket::{Ticket, uncertain};
 use crate::actor::ActorPath;
 use crate::actor::call::deferred_send::{DeferredSend, WhenFull, refuse};
 use crate::actor::call::message_context::{MessageContext, MessageToken};
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::current;
 use crate::actor::cell::services::Owner;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
@@ -43,10 +44,12 @@ impl DeferredSend {
         context: Option<MessageContext>,
     ) {
         let sender = current::sender();
+        let origin = Origin::current();
         let mut send: BoxFuture<'static, _> = Box::pin(async move {
             let act = || sender.clone().map(current::Sender::act);
             let sending = std::future::poll_fn(|cx| {
                 let _acting = act();
+                let _origin = origin.clone().enter();
                 self.sending.poll_unpin(cx)
             });
             let sent = match when_full {
@@ -64,7 +67,7 @@ impl DeferredSend {
             Err(DeadLetter::new((self.path)(), 0, method, reason).sent_here())
         });
         if let Some(context) = context {
-            send = Box::pin(context.scope(send));
+            send = Box::pin(context.around(send));
         }
         #[cfg(feature = "cluster")]
         let send = crate::actor::grant::inherit(send);

@@ -455,6 +455,10 @@ where
         self.actor.activations()
     }
 
+    fn translates(&self) -> bool {
+        true
+    }
+
     fn options_source(&self) -> OptionsSource<'_, C::Messages> {
         if P::MANNERS {
             OptionsSource::Of(options_of::<P, C>)

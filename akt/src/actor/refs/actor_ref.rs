@@ -56,6 +56,12 @@ enum Restriction {
     Held(Ticket),
 }
 
+/// Returns `true` if a message that is sent now may need a context, or may have to be held or refused.
+#[cfg_attr(not(debug_assertions), inline(always))]
+fn needs_context<P: Protocol>() -> bool {
+    P::CHECKS_CALLER || message_context::is_set()
+}
+
 #[inline]
 fn restriction() -> Option<Restriction> {
     #[cfg(feature = "cluster")]
@@ -115,7 +121,7 @@ impl<P: Protocol> ActorRef<P> {
         match &self.target {
             // The slow path spills the message to memory. Writing it by field and reading it whole
             // stalls store forwarding, at about a tenth of the cost of a small message.
-            Target::Local(cell) if !message_context::is_set() && cell.base().bound.is_none() => {
+            Target::Local(cell) if !needs_context::<P>() && cell.base().bound.is_none() => {
                 // SAFETY: the cell is this reference's.
                 unsafe { Self::push(cell, message, true) }
             }
@@ -148,7 +154,7 @@ impl<P: Protocol> ActorRef<P> {
             let fault = SendFault::InRead;
             return Err(Unsent { fault, message });
         }
-        let _reading = is_reading.then(Reading::suspend);
+        let _reading = self.suspend_reading();
 
         let mut message = Some(message);
         let result = match (restriction(), &self.target) {
@@ -160,6 +166,14 @@ impl<P: Protocol> ActorRef<P> {
             (_, Target::Local(cell)) => cell.offer(&mut message),
         };
         with_message(result, &mut message)
+    }
+
+    /// Lifts the mark of a read for the delivery of a message that has been checked. A protocol does not tell
+    /// whether a method writes, so its translated message is checked again.
+    fn suspend_reading(&self) -> Option<Reading> {
+        let is_translated =
+            matches!(&self.target, Target::Port(port) if P::DECLARED && port.translates());
+        (message_context::is_reading() && !is_translated).then(Reading::suspend)
     }
 
     /// Sends a message, waiting for capacity if necessary. See
@@ -182,7 +196,7 @@ impl<P: Protocol> ActorRef<P> {
     where
         P: Send,
     {
-        if !message_context::is_set() {
+        if !needs_context::<P>() {
             if let Target::Local(cell) = &self.target
                 && cell
                     .base()
@@ -210,7 +224,7 @@ impl<P: Protocol> ActorRef<P> {
             caught_up.await;
         }
         let delivered = {
-            let _reading = Reading::suspend();
+            let _reading = self.suspend_reading();
             port.deliver(message)
         };
         match delivered {

@@ -62,6 +62,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         Box::pin(ready(self.deliver(message)))
     }
 
+    /// Returns `true` if the target converts each message, and sends it through the actor's own reference.
+    #[doc(hidden)]
+    fn translates(&self) -> bool {
+        false
+    }
+
     /// Returns the actor's path.
     fn path(&self) -> ActorPath;
 

@@ -6,6 +6,7 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use crate::actor::WhenFull;
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::error::{AskFault, SendFault, Unsent};
 use crate::actor::remoting::codec::WireProtocol;
@@ -166,8 +167,7 @@ impl Loopback {
             sink: self.sink,
             deadline: None,
             when_full: WhenFull::Reject,
-            outsider: crate::actor::Caller::INTERNAL,
-            is_from_client: false,
+            origin: Origin::Unknown,
             checks_arguments: false,
             extras: None,
         }

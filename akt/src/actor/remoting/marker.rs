@@ -6,7 +6,8 @@
 
 use bytes::Bytes;
 
-use crate::actor::{AskFault, Caller, InboundCall, ReplySink, WhenFull};
+use crate::actor::call::origin::Origin;
+use crate::actor::{AskFault, InboundCall, ReplySink, WhenFull};
 use crate::base::time;
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
 
@@ -22,8 +23,7 @@ impl InboundCall {
             sink: Some(Box::new(Marker(reached))),
             deadline: Some(time::now()),
             when_full: WhenFull::Reject,
-            outsider: Caller::INTERNAL,
-            is_from_client: false,
+            origin: Origin::Service,
             checks_arguments: false,
             extras: None,
         }

@@ -4,8 +4,8 @@ use std::fmt;
 
 use bytes::{Buf, Bytes};
 
-use crate::actor::call::caller::Caller;
 use crate::actor::call::message_context::MessageContext;
+use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::reply::Handover;
@@ -147,10 +147,8 @@ pub struct InboundCall {
     /// The caller's deadline on this node's clock, or `None` for a tell.
     pub(crate) deadline: Option<Instant>,
     pub(crate) when_full: WhenFull,
-    /// The client or foreign node that made the call. It is internal for a member's own call.
-    pub(crate) outsider: Caller,
-    /// Set for a client's call, also if its certificate is a member's, which makes it no outsider.
-    pub(crate) is_from_client: bool,
+    /// Any origin in the context is ignored.
+    pub(crate) origin: Origin,
     /// Set when the call is decoded for its handler, and not just to be inspected.
     pub(crate) checks_arguments: bool,
     pub(crate) extras: Option<Box<CallExtras>>,
@@ -187,27 +185,18 @@ impl InboundCall {
     /// Returns `true` if the checks of the arguments' types must run. A member's own call is not checked,
     /// because it can carry a value that was stored before a check became stricter.
     pub(crate) fn is_from_outside(&self) -> bool {
-        self.is_from_client || !self.outsider.is_internal()
+        self.origin.is_peer()
     }
 
-    /// Gives the call inside an envelope the origin of that envelope.
     #[cfg(feature = "persistence")]
-    pub(crate) fn with_origin_of(mut self, envelope: &Self) -> Self {
-        self.outsider = envelope.outsider.clone();
-        self.is_from_client = envelope.is_from_client;
+    pub(crate) fn with_origin(mut self, origin: Origin) -> Self {
+        self.origin = origin;
         self
     }
 
-    /// Returns the context with the call's verified origin, for the actor that handles it.
-    pub(crate) fn context_with_caller(&self) -> Option<MessageContext> {
-        if self.outsider.is_internal() {
-            return self.context();
-        }
-        let caller = self.outsider.clone();
-        Some(match self.context() {
-            Some(context) => context.with_caller(caller),
-            None => MessageContext::of_caller(caller),
-        })
+    /// Returns the context for the decoded message. See [`Origin::attach`].
+    pub(crate) fn context_with_origin(&self, checks_caller: bool) -> Option<MessageContext> {
+        self.origin.clone().attach(self.context(), checks_caller)
     }
 
     /// Returns the method of the call inside, if this is the envelope of an idempotency key or of a
@@ -265,8 +254,7 @@ impl InboundCall {
             sink: None,
             deadline: None,
             when_full: WhenFull::Reject,
-            outsider: Caller::INTERNAL,
-            is_from_client: false,
+            origin: Origin::Unknown,
             checks_arguments: false,
             extras: None,
         };
@@ -291,16 +279,6 @@ impl InboundCall {
             skipped = skipped.checked_add(rest.try_get_u32().ok()?.try_into().ok()?)?;
         }
         rest.get(skipped..)
-    }
-
-    /// Returns `true` if a generated HTTP route has made the call.
-    #[cfg(feature = "cluster")]
-    pub(crate) fn is_from_route(&self) -> bool {
-        let context = self
-            .extras
-            .as_ref()
-            .and_then(|extras| extras.context.as_ref());
-        context.is_some_and(MessageContext::is_from_route)
     }
 
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]

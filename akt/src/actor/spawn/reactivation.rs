@@ -32,6 +32,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
 use crate::actor::call::message_context::carry;
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::CellVTable;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, HomeServices};
@@ -188,7 +189,10 @@ impl<A: Actor> ActivationSlot<A> {
             // Use a task, because the factory may be slow and a tell must not block. Callers
             // observe the start through their replies.
             let waking = Waking(Some((Arc::clone(self), Arc::clone(home))));
-            let task = async move { waking.run() };
+            let task = async move {
+                let _origin = Origin::Service.enter();
+                waking.run();
+            };
             HomeServices::of(home).spawn_task(Box::pin(task)).detach();
         }
         Ok(())

@@ -91,18 +91,18 @@ impl<T> Relayed<T> {
     }
 }
 
-/// Returns the credentials of a peer that is no member. Only a delegate is believed about its user.
-pub(super) fn verified(
+/// Replaces the caller that a peer has named with the verified one. A member is believed. Returns `false` if
+/// the peer names a user, and may not.
+pub(super) fn verify(
     peer: &Caller,
     permissions: Permissions,
-    named: Option<Credentials>,
-) -> Credentials {
-    let mut origin = peer.credentials().cloned().unwrap_or_default();
-    if let Some(named) = named.filter(|_| permissions.contains(Permissions::DELEGATE)) {
-        origin.user = named.user;
-        origin.claims = named.claims;
-    }
-    origin
+    named: &mut Option<Credentials>,
+) -> bool {
+    let Some(peer) = peer.credentials() else {
+        return true;
+    };
+    *named = permissions.verify(peer, named.take());
+    named.is_some()
 }
 
 /// Waits until no client has grain calls on their way to this draining node.

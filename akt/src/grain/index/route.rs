@@ -8,15 +8,16 @@ use futures_util::future::BoxFuture;
 
 use super::proto::{IndexRequest, Operation, PAGE_ENTRIES, Reply, Row, Selection, marker};
 use super::{HostedIndex, IndexError, IndexStatus};
-use crate::actor::{AskFault, Caller, MessageContext, SendFault};
+use crate::actor::call::origin::Origin;
+use crate::actor::{AskFault, Caller, SendFault};
 use crate::base::backoff::Backoff;
 use crate::base::time;
-use crate::grain::client::{Gateway, verified};
+use crate::grain::client::{Gateway, verify};
 use crate::grain::route::no_service;
 use crate::grain::service::Service;
 use crate::persistence::data::Page;
 use crate::persistence::index::IndexSpec;
-use crate::remote::{Permissions, Remote, decode_fault, encode_fault};
+use crate::remote::{Remote, decode_fault, encode_fault};
 use crate::system::ActorSystem;
 use crate::wire::KindId;
 
@@ -146,8 +147,7 @@ impl Target {
         let Some(members) = gateway.and_then(|gateway| gateway.0.upgrade()) else {
             return Err(no_service(&self.system).into());
         };
-        request.origin =
-            MessageContext::current().and_then(|it| it.caller().credentials().cloned());
+        request.origin = Origin::current().credentials().cloned();
         // A marker is placed like a kind, so a random key selects a random host.
         let first = members.route(self.marker, &self.system.random().to_le_bytes());
         let mut nodes = members.usable().unwrap_or_default();
@@ -222,14 +222,12 @@ async fn run_or_forward(service: &Service, mut request: IndexRequest) -> Result<
 
 pub(super) fn serve(remote: &Remote, service: Weak<Service>) {
     remote.handle_identified(move |peer, permissions, mut request: IndexRequest| {
-        if permissions != Permissions::MEMBER {
-            request.origin = Some(verified(&peer, permissions, request.origin.take()));
-        } else if !request.is_forwarded {
-            // As with calls, no policy applies to a client that has a member's certificate.
-            request.origin = None;
-        }
+        let is_verified = verify(&peer, permissions, &mut request.origin);
         let service = service.upgrade();
         async move {
+            if !is_verified {
+                return Err(encode_fault(&SendFault::Unauthorized.into()));
+            }
             let Some(service) = service else {
                 return Ok(Reply::NotHosted);
             };

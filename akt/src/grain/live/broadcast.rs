@@ -7,10 +7,10 @@ use std::task::{Context, Poll, ready};
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 
-use super::target::current_caller;
 use super::watch::{Decode, decode};
 use super::{Notice, Subscription, Target, broadcast_method};
-use crate::actor::call::message_context::is_reading;
+use crate::actor::call::message_context::{is_reading, named_origin};
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::Base;
 use crate::actor::grant::is_revoked;
 use crate::actor::{AskFault, Caller, Ctx, SendFault, TypedRef};
@@ -122,16 +122,13 @@ impl<T: Broadcast> Broadcasts<T> {
         grain: &R,
     ) -> impl Future<Output = Result<Self, AskFault>> + Send + use<T, R> {
         let method = broadcast_method(<T as Broadcast>::NAME);
-        let target = Target::new(grain.as_actor_ref(), &method, Caller::INTERNAL);
-        let caller = current_caller();
+        let target = Target::new(grain.as_actor_ref(), &method, Origin::current());
         async move {
             // `scope` sets the context only while the future is polled, and `enter` only before.
-            let caller = if caller.is_internal() {
-                current_caller()
-            } else {
-                caller
+            let target = match named_origin() {
+                Some(origin) => target?.with_origin(origin),
+                None => target?,
             };
-            let target = target?.with_caller(caller);
             Ok(Self {
                 system: target.system.clone(),
                 subscription: Some(Subscription::open(target).await?),

@@ -106,13 +106,17 @@ fn admit(entry: &Entry, call: &InboundCall, permits: Permits<'_>) -> Result<Admi
             "a stateless worker cannot be watched".into(),
         ));
     }
-    if call.outsider.datacenter().is_some() {
+    let caller = call.origin.caller();
+    let peer = if call.origin.is_peer() {
+        caller.clone()
+    } else {
+        Caller::INTERNAL
+    };
+    if peer.datacenter().is_some() {
         return Err(AskFault::Refused(
             "a grain can only be watched in its own datacenter".into(),
         ));
     }
-    let context = call.context_with_caller();
-    let caller = context.map_or(Caller::INTERNAL, |context| context.caller().clone());
     let info = CallInfo::new(
         caller,
         host.name(),
@@ -124,7 +128,7 @@ fn admit(entry: &Entry, call: &InboundCall, permits: Permits<'_>) -> Result<Admi
     }
 
     let system = host.router.system();
-    let session = Sessions::of(system).open(&host.router.coordinator, &call.outsider, &request);
+    let session = Sessions::of(system).open(&host.router.coordinator, &peer, &request);
     let key = entry.bytes();
     host.live.was_used.store(true, Ordering::Release);
     let mut grains = host.live.grains.lock();
@@ -427,7 +431,10 @@ impl Subscribers for Feeds {
         let mut callers: Vec<_> = confirmed
             .map(|member| member.call.caller().clone())
             .collect();
-        callers.sort_by(|left, right| left.credentials().cmp(&right.credentials()));
+        callers.sort_by(|left, right| {
+            let by_credentials = left.credentials().cmp(&right.credentials());
+            by_credentials.then(left.is_internal().cmp(&right.is_internal()))
+        });
         callers.dedup();
         state.viewers = Some(callers.clone());
         callers

@@ -6,11 +6,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::remoting::transport::SUBSCRIBER_FINGERPRINT;
-use crate::actor::{ActorRef, AskFault, Caller, MessageContext, Protocol, ReplySink, SendFault};
+use crate::actor::{ActorRef, AskFault, Protocol, ReplySink, SendFault};
 use crate::base::time;
 use crate::dispatch::Home;
 use crate::grain::client::{Gateway, Members};
@@ -30,9 +31,7 @@ pub(crate) struct Target {
     pub(super) key: Arc<[u8]>,
     /// What the policy and the hook see.
     pub(super) method: Arc<str>,
-    caller: Caller,
-    /// A generated HTTP route subscribes.
-    is_from_route: bool,
+    origin: Origin,
     /// The grain has accepted a subscription, so any further one is a renewal.
     pub(super) has_subscribed: bool,
 }
@@ -41,16 +40,16 @@ impl Target {
     pub(crate) fn new<P: Protocol>(
         grain: &ActorRef<P>,
         method: &str,
-        caller: Caller,
+        origin: Origin,
     ) -> Result<Self, AskFault> {
-        Self::at(grain.address(), grain.home().as_deref(), method, caller)
+        Self::at(grain.address(), grain.home().as_deref(), method, origin)
     }
 
     fn at(
         address: Option<Address>,
         home: Option<&Home>,
         method: &str,
-        caller: Caller,
+        origin: Origin,
     ) -> Result<Self, AskFault> {
         let Some(Address::Grain { kind, key }) = address else {
             return Err(AskFault::Refused(
@@ -64,22 +63,13 @@ impl Target {
             kind,
             key: key.into(),
             method: method.into(),
-            caller,
-            is_from_route: false,
+            origin,
             has_subscribed: false,
         })
     }
 
-    #[cfg(feature = "http")]
-    pub(crate) fn for_route(self) -> Self {
-        Self {
-            is_from_route: true,
-            ..self
-        }
-    }
-
-    pub(super) fn with_caller(self, caller: Caller) -> Self {
-        Self { caller, ..self }
+    pub(super) fn with_origin(self, origin: Origin) -> Self {
+        Self { origin, ..self }
     }
 
     pub(super) async fn ask(&self, method: MethodId, body: Bytes) -> Result<Bytes, AskFault> {
@@ -99,11 +89,7 @@ impl Target {
         call.body = body;
         call.sink = Some(Box::new(Waiter(sender)));
         call.deadline = Some(time::later(time::now(), CALL_TIMEOUT));
-        let mut context = MessageContext::of_caller(self.caller.clone());
-        if self.is_from_route {
-            context = context.for_route();
-        }
-        call.extras.get_or_insert_default().context = Some(context);
+        call.origin = self.origin.clone();
         match &via {
             Via::Member(service) => {
                 if let Some(call) = service.call(via.node(), self.kind, &self.key, call) {
@@ -114,11 +100,6 @@ impl Target {
         }
         Ok(reply)
     }
-}
-
-/// Returns the caller that the running code has named.
-pub(super) fn current_caller() -> Caller {
-    MessageContext::current().map_or(Caller::INTERNAL, |context| context.caller().clone())
 }
 
 /// How this process reaches grains.

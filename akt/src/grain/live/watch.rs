@@ -9,8 +9,9 @@ use bytes::Bytes;
 use futures_util::stream::BoxStream;
 use futures_util::{Stream, StreamExt};
 
-use super::target::{Via, current_caller};
+use super::target::Via;
 use super::{Target, view};
+use crate::actor::call::origin::Origin;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{ActorRef, AskError, AskFault, Call, WireProtocol};
 use crate::system::ActorSystem;
@@ -57,7 +58,7 @@ impl Replies {
                 "only a handler that takes `&self` can be watched".into(),
             ));
         }
-        let target = Target::new(grain, message.method(), current_caller())?;
+        let target = Target::new(grain, message.method(), Origin::current())?;
         let system = target.system.clone();
         let is_client = matches!(Via::of(&system), Ok(Via::Client(_)));
         let mut loopback = Loopback::new(Encoding::Named).allow_private(!is_client);

@@ -10,6 +10,7 @@ use tokio::sync::oneshot;
 
 use super::routing::Location;
 use super::{Directory, root};
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::message::{take, with_message, without_message};
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::Relocatable;
@@ -197,7 +198,9 @@ impl<P: WireProtocol + Send> RefTarget<P> for NamedTarget {
             None => {
                 let mut loopback = Loopback::new(Encoding::Named).allow_private(true);
                 directory.within(|| message.encode(&mut loopback))?;
-                self.send_serialized(loopback.into_call());
+                let mut call = loopback.into_call();
+                call.origin = Origin::current();
+                self.send_serialized(call);
                 Ok(())
             }
         }

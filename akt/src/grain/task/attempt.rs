@@ -18,6 +18,7 @@ use super::silence::Liveness;
 use super::slots::Slot;
 use super::stalled::{PatientClaim, Recovery, Role};
 use super::{Outcome, Unfinished};
+use crate::actor::call::origin::Origin;
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, StoreError};
 use crate::base::backoff::Backoff;
@@ -426,7 +427,7 @@ impl Attempt {
     }
 
     async fn work(self: &Arc<Self>, task: StoredTask) -> Outcome {
-        let work = (self.kind.spec.run)(Arc::clone(self), task);
+        let work = Origin::Service.around((self.kind.spec.run)(Arc::clone(self), task));
         let mut work = AssertUnwindSafe(work).catch_unwind();
         // The task may contain references, which are resolved in the current system.
         let caught = poll_fn(|cx| self.system().enter(|| work.poll_unpin(cx))).await;

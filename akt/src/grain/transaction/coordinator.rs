@@ -66,8 +66,7 @@ fn silent() -> AskFault {
 fn on_behalf(part: &Part, envelope: Envelope, deadline: Instant) -> InboundCall {
     let mut call = envelope.into_call(None);
     call.deadline = Some(deadline);
-    call.outsider = part.request.outsider.clone();
-    call.is_from_client = part.request.is_from_client;
+    call.origin = part.request.origin.clone();
     if let Some(context) = &part.request.context {
         call.extras.get_or_insert_default().context = Some(context.clone());
     }
@@ -134,7 +133,7 @@ impl Transactions {
         let mut voters = Voters::default();
         // A client must not learn which records exist.
         if let Some(dependency) = dependency
-            && part.request.outsider.is_internal()
+            && !part.request.origin.is_peer()
             && dependency.store == part.store_id().await?
         {
             voters.dependency = Some(dependency.record.into());

@@ -8,7 +8,8 @@ use futures_util::future::BoxFuture;
 
 use super::plan::EncodedTransaction;
 use super::{Calls, TransactionError};
-use crate::actor::call::caller_scope::keep_caller;
+use crate::actor::call::caller_scope::{NotACall, NotSentUseScope, keep_caller};
+use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current;
 use crate::actor::{AskFault, Ticket};
@@ -131,11 +132,7 @@ impl<T, E> Transaction<T, E> {
         let (Some(begin), Some(coordinator)) = (encoded.begin(), encoded.coordinator()) else {
             return encoded.read_empty();
         };
-        let mut envelope = begin.envelope(self.key);
-        crate::persistence::key_scope::name_caller(
-            &mut envelope,
-            crate::actor::MessageContext::current(),
-        );
+        let mut envelope = begin.envelope(self.key).with_origin(Origin::current());
         let reply = encoded_reply(&mut envelope);
         let timeout = self
             .timeout
@@ -167,6 +164,8 @@ impl<T: Send + 'static, E: Send + 'static> IntoFuture for Transaction<T, E> {
         keep_caller(Box::pin(self.run()))
     }
 }
+
+impl<T, E> NotACall<NotSentUseScope> for Transaction<T, E> {}
 
 impl<T, E> fmt::Debug for Transaction<T, E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -87,6 +87,6 @@ pub(super) type Locate = fn(&ActorSystem, &CallInfo) -> Result<Target, Problem>;
 pub(super) fn locate<G: Grain>(system: &ActorSystem, call: &CallInfo) -> Result<Target, Problem> {
     let key = <G::Key as GrainKey>::parse_key(call.key()).ok_or_else(Problem::invalid_key)?;
     let grain = system.grain::<G>(key);
-    let target = Target::new(grain.as_actor_ref(), call.method(), call.caller().clone())?;
-    Ok(target.for_route())
+    let origin = call.caller().clone().into_origin().for_route();
+    Ok(Target::new(grain.as_actor_ref(), call.method(), origin)?)
 }

@@ -8,6 +8,7 @@ use std::task::{Context, Poll};
 
 use futures_util::stream::{FuturesUnordered, StreamExt};
 
+use crate::actor::call::origin::Origin;
 use crate::actor::{Accepts, ActorRef, Ask, AskError, AskFault, Call, MessageContext, SendFault};
 use crate::base::limits::{DELIVERY_PANIC_STREAK, DELIVERY_REASON_BYTES};
 use crate::base::panic::{Contained, catch, discard};
@@ -72,7 +73,7 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
             asks: FuturesUnordered::new(),
             remote: None,
             is_gone: false,
-            context: MessageContext::new().for_delivery(),
+            context: MessageContext::of_origin(Origin::Service).for_delivery(),
             panic_streak: 0,
             producer,
             is_in_outage: false,
@@ -140,14 +141,14 @@ impl<K: Copy + Unpin, E: fmt::Display + Send + 'static> Asks<K, E> {
         match result {
             Ok(()) => {
                 if std::mem::take(&mut self.panic_streak) >= DELIVERY_PANIC_STREAK {
-                    self.context = MessageContext::new().for_delivery();
+                    self.context = MessageContext::of_origin(Origin::Service).for_delivery();
                 }
             }
             // The retries of a few bad messages say nothing about the consumer.
             Err(AskError::Panicked) if sent.is_first_attempt => {
                 self.panic_streak = self.panic_streak.saturating_add(1);
                 if self.panic_streak == DELIVERY_PANIC_STREAK {
-                    self.context = MessageContext::new();
+                    self.context = MessageContext::of_origin(Origin::Service);
                     tracing::warn!(
                         producer = %self.producer, messages = self.panic_streak,
                         "consumer panics on every message; further panics count against its restart limit"

@@ -37,7 +37,7 @@ impl<A: Actor> PoolDelegate<A> {
 
     fn fan_out(target: &Target<A::Protocol>, call: InboundCall, supervisor: &AnyRef) {
         // The routees' call hooks must see the original caller.
-        let _scope = Scope::enter(call.context_with_caller());
+        let _scope = Scope::enter(call.context_with_origin(true));
         let mut message = None::<A::Protocol>;
         decode_into(&mut message, call, supervisor.base());
         if let Some(Err(Unsent { fault, message })) = message.map(|it| target.deliver(it)) {

@@ -14,6 +14,7 @@ use futures_util::future::join_all;
 use smallvec::SmallVec;
 use tokio::sync::OwnedSemaphorePermit;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::reply::{Uncopied, Whole, observer, unhandled_since};
 use crate::actor::{AskFault, MessageContext, NotRouted, Protocol, SendFault, Unsent};
 use crate::base::backoff::Backoff;
@@ -213,6 +214,7 @@ impl<P: Protocol + Send> Target<P> {
             tail.run(interval, deadline).await;
             drop(permit);
         };
+        let chopping = Origin::current().around(Box::pin(chopping));
         task::spawn_on(self.core.system.runtime(), chopping);
         Ok(())
     }

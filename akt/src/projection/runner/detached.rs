@@ -13,6 +13,7 @@ use tokio::sync::mpsc;
 
 use super::Runner;
 use super::batch::Handled;
+use crate::actor::call::origin;
 use crate::base::limits::PROJECTION_STOP_TIMEOUT;
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
@@ -97,6 +98,7 @@ impl Runner {
 
     pub(super) fn detach(&mut self, slice: u16, handling: BoxFuture<'static, Handled>) {
         let sender = self.detached.sender.clone();
+        let handling = origin::Origin::Service.around(handling);
         let task = task::spawn(handling.map(move |handled| drop(sender.send(handled))));
         let page = Page {
             origin: self.origin(),

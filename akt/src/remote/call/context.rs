@@ -1,6 +1,7 @@
 //! Propagation of the message context, in a frame that precedes its call.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
@@ -9,8 +10,9 @@ use tokio::time::Instant;
 
 use crate::actor::call::caller::Credentials;
 use crate::actor::call::message_context::Sequence;
+use crate::actor::call::origin::Origin;
 use crate::actor::call::requester::Client;
-use crate::actor::{Caller, InboundCall, MessageContext, SendFault};
+use crate::actor::{InboundCall, MessageContext, SendFault};
 use crate::base::panic::contain;
 use crate::base::{limits, time};
 use crate::remote::authorize::Permissions;
@@ -91,6 +93,14 @@ impl Propagator for W3cPropagator {
     }
 }
 
+/// The variant of an [`Origin`] that has credentials.
+#[derive(Serialize, Deserialize)]
+enum Entrance {
+    Named,
+    Route,
+    Peer,
+}
+
 /// The body of a `Context` frame. Times are relative, so clocks need not agree.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -103,24 +113,15 @@ pub(in crate::remote) struct Body {
     pub(super) sequence: Option<Sequence>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) epoch: Option<Epoch>,
-    /// The caller that the sender's code named.
+    /// The origin of a call that has a known caller. The header tells the service from an unknown caller.
     #[serde(skip_serializing_if = "Option::is_none")]
-    caller: Option<Credentials>,
-    /// The client or foreign node whose call the sender forwards.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    outsider: Option<Credentials>,
+    caller: Option<(Entrance, Credentials)>,
     /// The HTTP client that the ask is for. Such an ask is skipped once it is canceled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) client: Option<Client>,
-    /// A generated HTTP route has made the call.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_from_route: bool,
     /// The ask is an attempt of a reliable delivery.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_delivery: bool,
-    /// The sender forwards a client's call.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_for_client: bool,
     headers: Headers,
 }
 
@@ -129,32 +130,23 @@ impl Body {
         self.deadline.or(self.expiry).is_some() || !self.headers.is_empty()
     }
 
-    /// Sets the origin of a call from a peer with these permissions. Only a member is believed, and a
-    /// delegate about its user. This also replaces any caller that a propagator has extracted.
-    fn set_origin(&mut self, call: &mut InboundCall, permissions: Permissions) {
-        // This only adds checks, so any peer is believed.
-        call.is_from_client |= self.is_for_client;
-        let mut named = Caller::INTERNAL;
-        if permissions == Permissions::MEMBER {
-            named = self.caller.take().map_or(named, Caller::from_credentials);
-            if let Some(outsider) = self.outsider.take() {
-                call.outsider = Caller::from_credentials(outsider);
-            }
-        } else if permissions.contains(Permissions::DELEGATE)
-            && let Some(user) = self.caller.take()
-        {
-            call.outsider = Caller::from_credentials(Credentials {
-                user: user.user,
-                claims: user.claims,
-                ..call.outsider.credentials().cloned().unwrap_or_default()
-            });
-        }
-        let context = match call.context() {
-            Some(context) => context.with_caller(named),
-            None if named.is_internal() => return,
-            None => MessageContext::of_caller(named),
+    /// Gives a call from a peer with these permissions the caller that the peer has named. Returns `false` if the
+    /// peer may not name that caller.
+    pub(super) fn set_origin(&mut self, call: &mut InboundCall, permissions: Permissions) -> bool {
+        let Some((entrance, named)) = self.caller.take() else {
+            return true;
         };
-        call.extras.get_or_insert_default().context = Some(context);
+        call.origin = match (&call.origin, entrance) {
+            (Origin::Peer(peer), _) => match permissions.verify(peer, Some(named)) {
+                Some(verified) => Origin::Peer(Arc::new(verified)),
+                None => return false,
+            },
+            // The sender is a member, and is believed.
+            (_, Entrance::Named) => Origin::Named(Arc::new(named)),
+            (_, Entrance::Route) => Origin::Route(Arc::new(named)),
+            (_, Entrance::Peer) => Origin::Peer(Arc::new(named)),
+        };
+        true
     }
 }
 
@@ -166,30 +158,31 @@ impl Peer {
     pub(super) fn write_context(
         &self,
         context: Option<&MessageContext>,
-        outsider: &Caller,
-        is_for_client: bool,
+        origin: &Origin,
         epoch: Option<Epoch>,
         out: &mut AlignedBuffer,
     ) -> Result<(), SendFault> {
         let context = context.cloned().unwrap_or_default();
         let left = |at: Instant| at.saturating_duration_since(time::now());
+        let entrance = match origin {
+            Origin::Service | Origin::Unknown => None,
+            Origin::Named(_) => Some(Entrance::Named),
+            Origin::Route(_) => Some(Entrance::Route),
+            Origin::Peer(_) => Some(Entrance::Peer),
+        };
         let mut body = Body {
             deadline: context.deadline().map(left),
             expiry: context.expiry().map(left),
             sequence: context.sequence(),
             epoch,
-            caller: context.caller().credentials().cloned(),
-            outsider: outsider.credentials().cloned(),
+            caller: entrance.zip(origin.credentials().cloned()),
             client: context.requester().map(|it| it.arrival().client),
-            is_from_route: context.is_from_route(),
             is_delivery: context.is_delivery(),
-            is_for_client,
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
-        let has_origin =
-            body.caller.is_some() || body.outsider.is_some() || body.is_from_route || is_for_client;
-        if body.has_context() || has_origin || body.sequence.is_some() || epoch.is_some() {
+        if body.has_context() || body.caller.is_some() || body.sequence.is_some() || epoch.is_some()
+        {
             let body = cbor::encode(&body);
             let limit = limits::REMOTE_CONTEXT_BYTES;
             if body.len() > limit {
@@ -207,9 +200,8 @@ impl Peer {
         &self,
         frame: &Frame,
         call: &mut InboundCall,
-        permissions: Permissions,
     ) -> Result<Body, String> {
-        let mut body: Body = cbor::decode(frame.body())?;
+        let body: Body = cbor::decode(frame.body())?;
         if body.has_context() {
             let mut context = MessageContext::new();
             contain(|| context = self.propagator().extract(&body.headers));
@@ -224,11 +216,6 @@ impl Peer {
         if body.is_delivery {
             let context = &mut call.extras.get_or_insert_default().context;
             *context = Some(context.take().unwrap_or_default().for_delivery());
-        }
-        body.set_origin(call, permissions);
-        if body.is_from_route {
-            let context = &mut call.extras.get_or_insert_default().context;
-            *context = Some(context.take().unwrap_or_default().for_route());
         }
         Ok(body)
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::call::timeouts::Told;
 use crate::actor::{
     AnyRef, AskFault, DeadLetter, DeadLetterReason, InboundCall, SendFault, StopKind, WhenFull,
@@ -22,7 +23,7 @@ use crate::remote::compat::method_map::form_of;
 use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::{Core, UNKNOWN_METHOD};
 use crate::remote::peer::{Peer, Waiting};
-use crate::remote::proto::frame::{Frame, Header, Kind, NODE_SERVICE, frame};
+use crate::remote::proto::frame::{FROM_SERVICE, Frame, Header, Kind, NODE_SERVICE, frame};
 use crate::remote::proto::protocols;
 use crate::remote::proto::protocols::Found;
 use crate::remote::refs::grain::STOP;
@@ -153,18 +154,17 @@ impl Inbound {
             method: MethodId(header.method),
             fingerprint: header.fingerprint,
             body: frame.into_body(),
-            form: form_of(header.code),
+            form: form_of(header.code & !FROM_SERVICE),
             hops: header.hops,
             sink: self.caller.sink(header.correlation, key),
             deadline: has_timeout.then(|| now() + Duration::from_millis(header.timeout_ms.into())),
             when_full: WhenFull::Report,
-            outsider: self.caller.identity.clone(),
-            is_from_client: crate::remote::node_id::is_client(self.from.addr),
+            origin: self.origin(&header),
             checks_arguments: false,
             extras: None,
         };
         if let Some(context) = context {
-            let Some(admitted) = self.apply_context(&context, header.correlation, call)? else {
+            let Some(admitted) = self.apply_context(&context, &header, call)? else {
                 return Ok(());
             };
             call = admitted;
@@ -191,21 +191,38 @@ impl Inbound {
         }
     }
 
-    /// Returns the call unless it is a duplicate or its sender has been superseded.
+    /// Returns the origin of a call that names no caller.
+    fn origin(&self, header: &Header) -> Origin {
+        match self.caller.identity.clone().into_origin() {
+            Origin::Named(peer) => Origin::Peer(peer),
+            _ if header.code & FROM_SERVICE != 0 => Origin::Service,
+            _ => Origin::Unknown,
+        }
+    }
+
+    /// Returns the call unless its caller cannot be passed on, it is a duplicate, or its sender has been superseded.
     fn apply_context(
         &self,
         context: &Frame,
-        correlation: u64,
+        header: &Header,
         mut call: InboundCall,
     ) -> Result<Option<InboundCall>, String> {
-        let body = self
-            .peer
-            .read_context(context, &mut call, self.caller.permissions)?;
+        let mut body = self.peer.read_context(context, &mut call)?;
+        // A request to the node or a watch reaches no handler, and has the permissions of the peer.
+        let is_for_node = header.kind == Kind::Call
+            && (header.target == NODE_SERVICE || call.method == super::watch::WATCH);
+        if !is_for_node && !body.set_origin(&mut call, self.caller.permissions) {
+            tracing::debug!(peer = %self.from, "call for a user refused: the peer lacks `DELEGATE`");
+            self.core.stats.denied();
+            self.undelivered(call, SendFault::Unauthorized);
+            return Ok(None);
+        }
         // A transaction passes its context on to other calls.
         if let Some(client) = body.client
             && !call.is_transaction()
         {
-            self.caller.add_requester(correlation, client, &mut call);
+            self.caller
+                .add_requester(header.correlation, client, &mut call);
         }
         if let Some(epoch) = body.epoch {
             if self.caller.permissions == Permissions::MEMBER {
@@ -261,7 +278,7 @@ impl Inbound {
 
     /// Applies the policy to a call to an actor, and returns the fault if it must not be delivered.
     fn refusal(&mut self, header: &Header, call: &InboundCall) -> Option<SendFault> {
-        if call.outsider.is_internal() {
+        if !call.origin.is_peer() {
             return None;
         }
         let actor = self.actor(header).cloned();
@@ -336,9 +353,9 @@ impl Inbound {
         key: &[u8],
         mut call: InboundCall,
     ) -> Option<InboundCall> {
-        // The sender has `MANAGE`. The host refuses a command that still has an origin.
+        // The sender has `MANAGE`. The host refuses a command that still comes from a peer.
         if call.method == COMMAND && self.caller.permissions != Permissions::MEMBER {
-            call.outsider = crate::actor::Caller::INTERNAL;
+            call.origin = Origin::Unknown;
         }
         if let Some(grains) = self.core.grain_handler() {
             return self

@@ -7,14 +7,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::actor::WhenFull;
+use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::remoting::transport::Encode;
 use crate::actor::reply::Handover;
 use crate::actor::{
-    AskFault, Caller, InboundCall, MessageContext, Outbound, PendingReply, ReplySink, SendFault,
-    Unsent, WireProtocol, local_only,
+    AskFault, InboundCall, MessageContext, Outbound, PendingReply, ReplySink, SendFault, Unsent,
+    WireProtocol, local_only,
 };
 use crate::base::{limits, time};
 use crate::remote::call::deadlock::Tracked;
@@ -24,7 +25,7 @@ use crate::remote::call::throttle::CallClass;
 use crate::remote::compat::method_map::{MethodMap, form_code};
 use crate::remote::node_id::is_client;
 use crate::remote::peer::{Peer, Waiting};
-use crate::remote::proto::frame::{HEADER_BYTES, Header, Kind, grain_lane};
+use crate::remote::proto::frame::{FROM_SERVICE, HEADER_BYTES, Header, Kind, grain_lane};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, Method, MethodId};
 
 /// The shortest timeout that a header can encode.
@@ -112,10 +113,7 @@ struct OutboundCall<'a> {
     timeout: Duration,
     buffer: AlignedBuffer,
     context: Option<MessageContext>,
-    /// The origin of a forwarded call.
-    outsider: Caller,
-    /// The call is forwarded for a client.
-    is_for_client: bool,
+    origin: Origin,
     lane_key: u64,
     /// The handler, which for an envelope is the one inside.
     handler: MethodId,
@@ -138,8 +136,7 @@ impl<'a> OutboundCall<'a> {
             timeout,
             buffer: take_buffer(),
             context: MessageContext::current(),
-            outsider: Caller::INTERNAL,
-            is_for_client: false,
+            origin: Origin::current(),
             lane_key: target.lane_key(),
             handler: MethodId(0),
             reroute: None,
@@ -171,15 +168,13 @@ impl<'a> OutboundCall<'a> {
         self.buffer.clear();
         let epoch = super::epochs::current();
         if self.context.is_some()
-            || !self.outsider.is_internal()
-            || self.is_for_client
+            || self.origin.credentials().is_some()
             || epoch.is_some()
             || self.peer.propagator.is_some()
         {
             self.peer.write_context(
                 self.context.as_ref(),
-                &self.outsider,
-                self.is_for_client,
+                &self.origin,
                 epoch,
                 &mut self.buffer,
             )?;
@@ -192,11 +187,12 @@ impl<'a> OutboundCall<'a> {
             });
         }
         let timeout_ms = u32::try_from(self.timeout.as_millis()).unwrap_or(u32::MAX);
+        let is_from_service = self.origin == Origin::Service;
         let header = Header {
             method: method.0,
             fingerprint,
             timeout_ms,
-            code: form_code(form),
+            code: form_code(form) | if is_from_service { FROM_SERVICE } else { 0 },
             ..self.target.header()
         };
         let limit = self.peer.message_limit();
@@ -375,8 +371,7 @@ pub(crate) fn forward(
     outbound.handler = call.keyed_method().unwrap_or(call.method);
     outbound.may_overflow = call.when_full != WhenFull::Reject;
     outbound.context = call.context().or(outbound.context.take());
-    outbound.outsider = call.outsider.clone();
-    outbound.is_for_client = call.is_from_client;
+    outbound.origin = call.origin.clone();
     if let Some(left) = call.time_left() {
         // Less than a millisecond is too short for a round trip, and 0 would mean no timeout.
         if left < SHORTEST_TIMEOUT {

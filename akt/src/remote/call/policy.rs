@@ -3,6 +3,8 @@
 //! Such a call carries its origin to the node that hosts its target, even if other members forward
 //! it. That node knows the target's names, so it applies the policy, before any activation.
 
+use std::sync::atomic::Ordering;
+
 use crate::actor::call::caller::Credentials;
 use crate::actor::{AnyRef, CallInfo, Caller, InboundCall, PrivateMethod};
 use crate::base::panic::contain;
@@ -39,41 +41,38 @@ impl Core {
         private: &[PrivateMethod],
         describe: impl FnOnce(Caller, MethodId) -> Option<CallInfo>,
     ) -> bool {
-        if call.outsider.is_internal() {
+        if !call.origin.is_peer() {
             return true;
         }
         if call.is_for(private) {
-            tracing::debug!(caller = ?call.outsider, "call to a private handler refused");
+            tracing::debug!(caller = ?call.origin.caller(), "call to a private handler refused");
             self.stats.denied();
             return false;
         }
         let Some(policy) = &self.hooks.authorize_call else {
-            return true;
+            let lacks_policy = self.lacks_policy();
+            if lacks_policy {
+                self.stats.denied();
+            }
+            return !lacks_policy;
         };
         let method = call.keyed_method().unwrap_or(call.method);
         // This stays `false` if user code panics.
         let mut is_permitted = false;
         contain(|| {
-            let described = describe(call.outsider.clone(), method);
+            let described = describe(call.origin.caller(), method);
             is_permitted = described.is_some_and(|described| policy(&described));
         });
         if !is_permitted {
-            tracing::debug!(caller = ?call.outsider, ?method, "call refused by `authorize_call`");
+            tracing::debug!(caller = ?call.origin.caller(), ?method, "call refused by `authorize_call`");
             self.stats.denied();
         }
         is_permitted
     }
 
-    /// Warns, once for each system, that the policy does not apply to a client that counts as a member.
-    pub(in crate::remote) fn warn_of_unchecked_client(&self, certificate: &PeerCertificate) {
-        let has_policy = self.hooks.authorize_call.is_some();
-        if has_policy && self.system().is_first_warning("unchecked client", "") {
-            tracing::warn!(
-                names = ?certificate.names(),
-                "a client has a member's certificate, so `authorize_call` does not check its calls; \
-                 give it a client certificate"
-            );
-        }
+    /// Returns `true` if another member has a policy, and this node would let calls get around it.
+    fn lacks_policy(&self) -> bool {
+        self.hooks.lacks_call_policy.load(Ordering::Relaxed)
     }
 
     pub(in crate::remote) fn permits_actor(&self, call: &InboundCall, actor: &AnyRef) -> bool {
@@ -89,6 +88,22 @@ impl Remote {
         self.core.hooks.authorize_call.is_some()
     }
 
+    /// Returns `true` if a call from outside the cluster can be refused without a hook.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn checks_calls(&self) -> bool {
+        self.has_call_policy() || self.core.lacks_policy()
+    }
+
+    /// Returns the flag to set while another member has a policy, or `None` if this node serves calls regardless.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn missing_policy_flag(
+        &self,
+    ) -> Option<std::sync::Arc<std::sync::atomic::AtomicBool>> {
+        let hooks = &self.core.hooks;
+        let serves = self.has_call_policy() || hooks.allows_unchecked_calls;
+        (!serves).then(|| std::sync::Arc::clone(&hooks.lacks_call_policy))
+    }
+
     /// Applies the policy to a request from outside the cluster that reaches no actor.
     #[cfg(feature = "cluster")]
     pub(crate) fn permits_request(&self, call: &CallInfo, without_policy: bool) -> bool {
@@ -98,7 +113,7 @@ impl Remote {
             Some(policy) => {
                 contain(|| is_permitted = policy(call));
             }
-            None => is_permitted = without_policy,
+            None => is_permitted = without_policy && !self.core.lacks_policy(),
         }
         if !is_permitted {
             tracing::debug!(?call, "request refused");

@@ -20,6 +20,9 @@ use crate::wire::KindId;
 
 /// Bytes of a header.
 pub(crate) const HEADER_BYTES: usize = 48;
+
+/// Set in the code of a call that the service has made. It counts only if the sender is a member.
+pub(crate) const FROM_SERVICE: u32 = 1 << 31;
 /// The alignment to which keys and bodies are padded.
 pub(crate) const FRAME_ALIGN: usize = 16;
 /// The offset of the correlation ID in a header.

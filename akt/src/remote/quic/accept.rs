@@ -203,9 +203,6 @@ impl Core {
         if opened.permissions != Permissions::MEMBER && !is_foreign {
             node.addr = restricted_addr(certificate.holder(), node.addr);
         }
-        if opened.permissions == Permissions::MEMBER && is_client(node.addr) {
-            self.warn_of_unchecked_client(certificate);
-        }
         let slots = if is_client(node.addr) {
             &capacity.clients
         } else {

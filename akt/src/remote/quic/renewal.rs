@@ -145,7 +145,9 @@ impl Shared {
         }
         let certificate = PeerCertificate::new(&chain, own.accepts_as_node(&chain))?;
         let foreign = self.peer.datacenter();
-        let permissions = self.core.permissions_in(foreign.as_deref(), &certificate);
+        let permissions =
+            self.core
+                .permissions_in(foreign.as_deref(), caller.node.addr, &certificate);
         let keeps_address = caller.permissions == Permissions::MEMBER
             || foreign.is_some()
             || self.connection.side().is_client()

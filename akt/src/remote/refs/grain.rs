@@ -12,6 +12,7 @@ use std::time::Duration;
 use futures_core::future::BoxFuture;
 use xxhash_rust::const_xxh3::xxh3_64_with_seed;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::refs::address::Address;
@@ -101,7 +102,9 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
                 let is_member = !is_client(core.id.addr);
                 let mut loopback = Loopback::new(Encoding::Named).allow_private(is_member);
                 within(&self.node, || message.encode(&mut loopback))?;
-                loopback.into_call()
+                let mut call = loopback.into_call();
+                call.origin = Origin::current();
+                call
             }
         };
         if let Some(context) = MessageContext::current() {

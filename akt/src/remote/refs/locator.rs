@@ -77,7 +77,7 @@ impl InboundCall {
         let located: Located = actor.and_then(|actor| {
             if self.method == COMMAND {
                 // The first member clears the origin if it has checked the sender's permission.
-                if !self.outsider.is_internal() || actor.remote_name().is_none() {
+                if self.origin.is_peer() || actor.remote_name().is_none() {
                     return Err(OperationError::Unauthorized);
                 }
                 let command = cbor::decode::<Command>(&self.body);

@@ -12,6 +12,8 @@ use futures_util::future::{BoxFuture, Either, ready};
 use tokio::sync::oneshot;
 use tracing::{Instrument, Span};
 
+use crate::actor::call::origin::Origin;
+use crate::actor::call::reading::inherit;
 use crate::base::panic::catch;
 use crate::dispatch::task::{self, JoinHandle};
 use crate::stream::engine::stop::Truncation;
@@ -72,7 +74,8 @@ pub(crate) struct Task<T> {
 impl<T: Send + 'static> Task<T> {
     pub(crate) fn spawn(future: BoxFuture<'static, T>) -> Self {
         let scope = Scope::new(current_metrics(), None);
-        let handle = task::spawn(SCOPE.scope(Arc::clone(&scope), future.in_current_span()));
+        let handle =
+            task::spawn(SCOPE.scope(Arc::clone(&scope), inherit(future).in_current_span()));
         Self { handle, scope }
     }
 }
@@ -127,7 +130,9 @@ pub(crate) async fn blocking<T: Send + 'static>(
     let scope = Scope::new(None, None);
     // A tuple drops the job before the scope, even if it never runs.
     let parts = (job, Span::current(), Arc::clone(&scope));
+    let origin = Origin::current();
     let handle = task::spawn_blocking(move || {
+        let _origin = origin.enter();
         let parts = parts;
         parts
             .1

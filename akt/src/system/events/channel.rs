@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::current::without_letters;
 use crate::actor::cell::setup::{self, Owned};
 use crate::actor::{Recipient, SendFault};
@@ -253,8 +254,11 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
         let earlier = setup::take_retired(|earlier: &OwnedSubscription<E>| {
             earlier.subscriber == subscriber && earlier.channel.as_ptr() == Arc::as_ptr(self)
         });
+        // akt publishes its own events on any thread. Any other event comes from its publisher.
+        let is_of_akt = std::any::type_name::<E>().starts_with("akt::");
         let deliver = move |event: &E| {
             let event = event.clone();
+            let _origin = is_of_akt.then(|| Origin::Service.enter());
             match without_letters(|| recipient.offer(event)) {
                 (Ok(()), 0) => Delivery::Taken,
                 // The mailbox overflowed and dropped a message, either this one or an older one.

@@ -25,6 +25,9 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::actor::call::message_context::is_reading;
+use crate::actor::call::origin::Origin;
+use crate::actor::call::reading::Reading;
 use crate::actor::cell::current::{self, Sender};
 use crate::actor::cell::services::Services;
 use crate::actor::dead_letter::DeadLetterReason;
@@ -137,7 +140,7 @@ impl Scheduler {
         let (target, message) = call.into_parts();
         let callee = callee(target);
         let target = target.clone();
-        let sender = Origin::current();
+        let sender = Creator::current();
         let mut parts = Some((message, MessageContext::for_timer()));
         let job = move || match parts.take() {
             Some((message, None)) => send(&target, message, &sender),
@@ -199,7 +202,7 @@ impl Scheduler {
             }));
         }
         let actor = actor.clone();
-        let sender = Origin::current();
+        let sender = Creator::current();
         let job = move || {
             let (target, message) = make(&actor).into_parts();
             send(target, message, &sender)
@@ -250,23 +253,30 @@ fn callee<P: Protocol>(target: &ActorRef<P>) -> Callee {
 }
 
 /// The actor and the durable step that created a schedule.
-struct Origin {
+struct Creator {
     actor: Option<Sender>,
     step: Option<Ticket>,
+    origin: Origin,
+    /// An `http(get)` handler has created the schedule.
+    is_reading: bool,
 }
 
-impl Origin {
+impl Creator {
     fn current() -> Self {
         Self {
             actor: current::sender(),
             step: Ticket::current(),
+            origin: Origin::current(),
+            is_reading: is_reading(),
         }
     }
 }
 
 /// Sends on behalf of the actor that created the schedule, if any.
-fn send<P: Protocol>(target: &ActorRef<P>, message: P, sender: &Origin) -> Fired {
+fn send<P: Protocol>(target: &ActorRef<P>, message: P, sender: &Creator) -> Fired {
     let _acting = sender.actor.clone().map(Sender::act);
+    let _origin = sender.origin.clone().enter();
+    let _reading = sender.is_reading.then(Reading::enter);
     let _gated = Gated::enter(sender.step.clone().and_then(Ticket::unless_released));
     let Err(error) = target.deliver_or_note(message) else {
         return Fired::Sent;

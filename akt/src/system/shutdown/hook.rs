@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::{HookResult, StartError};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{SHUTDOWN_BACKOFF_MAX, SHUTDOWN_RETRIES};
@@ -178,14 +179,15 @@ impl<T> Drop for Aborting<T> {
 
 async fn attempt(act: Arc<Mutex<Act>>) -> HookOutcome {
     // A separate task isolates panics and blocking calls in the hook.
-    let mut task = Aborting(task::spawn(async move {
+    let run = Box::pin(async move {
         // The lock covers only the call. It is uncontended, because attempts are sequential.
         let running = act.lock().0.as_mut().map(|act| act());
         let Some(running) = running else {
             return HookOutcome::Done;
         };
         running.await.map_or_else(failed, |()| HookOutcome::Done)
-    }));
+    });
+    let mut task = Aborting(task::spawn(Origin::Service.around(run)));
     match (&mut task.0).await {
         Ok(outcome) => outcome,
         Err(error) => match error.try_into_panic() {

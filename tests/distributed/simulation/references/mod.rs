@@ -275,7 +275,7 @@ fn client_without_permission_can_only_call_and_inspect() {
                 found.work().send().await.unwrap();
             }
             assert_eq!(found.work().await, Ok(calls + 1));
-            assert_eq!(pool.has_pool().await, Ok(true));
+            assert_eq!(akt::actor::as_service(pool.has_pool()).await, Ok(true));
             assert_eq!(
                 found.has_pool().await,
                 Err(AskError::NotSent(SendFault::Unauthorized))

@@ -20,10 +20,9 @@ async fn keys<V: OrderedKey + Send + 'static>(query: IndexQuery<u64, V>) -> Vec<
 async fn teams() -> Node {
     let node = deploy::<Player>(&MemoryStore::new()).await;
     for key in 0..6 {
-        node.grain::<Player>(key)
-            .enroll(254 + key / 2, 10 - key)
-            .await
-            .unwrap();
+        let player = node.grain::<Player>(key);
+        let enroll = player.enroll(254 + key / 2, 10 - key);
+        akt::actor::as_service(enroll).await.unwrap();
     }
     node
 }

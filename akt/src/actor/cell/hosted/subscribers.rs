@@ -131,7 +131,7 @@ impl Turn<'_> {
             return true;
         };
         // The hook may read the caller from its context.
-        let context = MessageContext::of_caller(call.caller().clone());
+        let context = MessageContext::of_origin(call.caller().clone().into_origin());
         let context_before = self.extras().context.replace(context);
         let mut is_permitted = false;
         contain(|| is_permitted = self.claim.parts().is_some_and(|parts| hook(parts, call)));

@@ -80,6 +80,8 @@ pub(crate) struct CellVTable {
     pub(crate) remote: bool,
     /// Whether any handler has options.
     pub(in crate::actor::cell) has_options: bool,
+    /// Each message that is handled has an origin in its context.
+    pub(in crate::actor) checks_caller: bool,
     pub(in crate::actor::cell) takes_all: bool,
     /// Whether the actor has work to do before it can be looked up.
     pub(crate) has_startup: bool,
@@ -140,6 +142,7 @@ impl<A: Actor> VTableOf<A> {
         in_flight: A::IN_FLIGHT,
         remote: Self::REMOTE,
         has_options: A::Protocol::MANNERS,
+        checks_caller: A::HAS_CALL || A::Protocol::CHECKS_CALLER,
         takes_all: A::TAKES_ALL,
         has_startup: A::HAS_START || A::DURABILITY.is_some(),
         has_start: A::HAS_START,

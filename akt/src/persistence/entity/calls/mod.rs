@@ -115,7 +115,8 @@ pub(super) fn open(
         _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
         None => return envelope.refuse(AskFault::Decode(MALFORMED_ENVELOPE.into())),
         Some(Envelope::Keyed { method, body, .. }) => {
-            let call = named_call(method, body, envelope.sink.take()).with_origin_of(&envelope);
+            let call =
+                named_call(method, body, envelope.sink.take()).with_origin(envelope.origin.clone());
             admit_keyed(entity, key, call, decode);
         }
         Some(Envelope::Due { activation, token }) => {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::{probe, reply_with};
+use crate::actor::call::origin::Origin;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault};
@@ -118,7 +119,7 @@ pub(super) fn admit_report(
     mut envelope: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
-    let report = if envelope.outsider.is_internal() {
+    let report = if envelope.origin == Origin::Service {
         Report::decode(report).ok_or_else(|| AskFault::Decode(MALFORMED_ENVELOPE.into()))
     } else {
         Err(SendFault::Unauthorized.into())

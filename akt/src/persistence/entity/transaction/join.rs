@@ -37,8 +37,7 @@ pub(crate) fn admit_transaction(
     let request = Request {
         plan: call.plan,
         context: envelope.context(),
-        outsider: envelope.outsider.clone(),
-        is_from_client: envelope.is_from_client,
+        origin: envelope.origin.clone(),
         response: Arc::clone(&response),
     };
     let mut core = entity.core();
@@ -55,7 +54,7 @@ pub(crate) fn admit_transaction(
     drop(core);
     let entity = entity.to_arc();
     let sink = Box::new(HandlerSink { entity, step });
-    decode(named_call(call.method, call.body, Some(sink)).with_origin_of(&envelope));
+    decode(named_call(call.method, call.body, Some(sink)).with_origin(envelope.origin.clone()));
 }
 
 /// Receives the result of a handler that runs in a transaction.

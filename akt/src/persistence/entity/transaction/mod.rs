@@ -28,15 +28,15 @@ use super::lock::Waits;
 #[cfg(feature = "cluster")]
 pub(crate) use super::proto::aborted;
 use super::proto::{Key, NewPart, PartEnd, ReminderChanges, dependent_abort};
+use crate::actor::call::origin::Origin;
 use crate::actor::durable::StepNumber;
-use crate::actor::{AskFault, Caller, MessageContext, StoreError, StoreErrorKind};
+use crate::actor::{AskFault, MessageContext, StoreError, StoreErrorKind};
 
 /// What the grain service needs from the call that began a part.
 pub(crate) struct Request {
     pub(crate) plan: Bytes,
     pub(crate) context: Option<MessageContext>,
-    pub(crate) outsider: Caller,
-    pub(crate) is_from_client: bool,
+    pub(crate) origin: Origin,
     /// The caller gets this once the part is resolved. If it is not set, the caller gets the fault
     /// of an abort, or else an empty reply.
     pub(crate) response: Arc<OnceLock<Bytes>>,

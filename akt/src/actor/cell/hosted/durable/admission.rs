@@ -91,7 +91,8 @@ impl Turn<'_> {
             message.set_inbound(call);
             return true;
         }
-        let context = MessageContext::with_budget(call.context_with_caller(), budget);
+        let context = call.context_with_origin(self.vtable().checks_caller);
+        let context = MessageContext::with_budget(context, budget);
         let is_decoded = decode_into(message, *call, self.base());
         if let Some(context) = context.filter(|_| is_decoded) {
             message.set_context(Box::new(context));

@@ -18,7 +18,7 @@ use self::store::Store;
 use crate::actor::durable::methods::Handler;
 use crate::actor::durable::output::Output;
 use crate::actor::durable::{Access, Status, StepNumber, Undone};
-use crate::actor::{AskFault, Caller, StoreError, StoreErrorKind};
+use crate::actor::{AskFault, StoreError, StoreErrorKind};
 use crate::persistence::DurableOptions;
 use crate::persistence::entity::fields::undo::Undo;
 use crate::persistence::entity::proto::*;
@@ -400,8 +400,7 @@ impl World {
                 let request = Request {
                     plan: Bytes::new(),
                     context: None,
-                    outsider: Caller::INTERNAL,
-                    is_from_client: false,
+                    origin: crate::actor::call::origin::Origin::Service,
                     response: Arc::default(),
                 };
                 core.join(Box::new(PartCall { request, key: None }));
