@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,6 +44,7 @@ impl Grains {
             actors: ActorKinds::default(),
             contracts: Vec::new(),
             migrated: Vec::new(),
+            accepted: BTreeSet::new(),
             homes: BTreeMap::new(),
             hosting: Hosting {
                 weight: 1,
@@ -190,7 +192,9 @@ pub struct GrainsBuilder {
     /// The types that each kind migrates, including the kinds of other roles.
     migrated: Vec<(&'static str, Vec<WireType>)>,
     pub(super) homes: BTreeMap<KindId, Home>,
-    hosting: Hosting,
+    /// The names that `accept_schema` has been given.
+    pub(super) accepted: BTreeSet<String>,
+    pub(super) hosting: Hosting,
     eviction: eviction::Settings,
     pub(super) invalid: Option<GrainsError>,
 }
@@ -321,6 +325,19 @@ impl GrainsBuilder {
             contracts.entry("migrate", (*name).to_owned(), &fields);
         }
         contracts.into_lock()
+    }
+
+    /// Lets the kind, saga, durable actor or projection with this name start, although it does not match the stored
+    /// data, or the [migrated](GrainKind::migrate) fields of the running nodes.
+    ///
+    /// The start records what it has accepted, so later starts pass without this setting. A durable
+    /// actor needs the setting until it has stored data of its own.
+    pub fn accept_schema(mut self, name: impl Into<String>) -> Self {
+        let name = name.into();
+        #[cfg(feature = "persistence")]
+        crate::persistence::identity::accept(self.system(), name.clone());
+        self.accepted.insert(name);
+        self
     }
 
     /// Sets this node's share of the grains, relative to the other hosts of each kind. It must be
@@ -502,6 +519,19 @@ pub enum GrainsError {
         name: &'static str,
         /// What is wrong.
         reason: &'static str,
+    },
+    /// The node could not read a [migrated](GrainKind::migrate) field of a running node's grains.
+    #[error(
+        "`{name}` would lose the state that {host} hands off: {problem} (to give that state up, set \
+         AKT_ACCEPT_SCHEMA='{name}')"
+    )]
+    MigratedType {
+        /// The name of the kind.
+        name: &'static str,
+        /// The running node.
+        host: SocketAddr,
+        /// The change, and its fix.
+        problem: String,
     },
 }
 

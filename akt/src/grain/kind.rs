@@ -487,6 +487,9 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// Call this once for each field. Releases match the fields by their order, so add a new one last.
     ///
+    /// A node fails to start if its types cannot read those of a running host, unless its types have run in the
+    /// cluster before. That check does not see a removed variant, a narrower number or the inside of a codec.
+    ///
     /// If the state exceeds the message size limit or cannot be deserialized, an error is logged
     /// and the grain starts from its factory. Passivation, failures and crashes do not keep it.
     pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {

@@ -69,6 +69,7 @@ mod kind;
 pub(crate) mod listing;
 pub mod live;
 mod measures;
+mod migrated_types;
 pub(crate) mod named;
 mod pace;
 mod proto;

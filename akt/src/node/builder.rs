@@ -44,7 +44,7 @@ type Register = Box<dyn FnOnce(GrainsBuilder) -> GrainsBuilder + Send>;
 /// | `AKT_TLS_CA`, `AKT_TLS_CERT`, `AKT_TLS_KEY` | paths of the files for [`Identity::from_pem`] |
 /// | `AKT_TLS_CRL` | [`Identity::with_crl_file`] |
 /// | `AKT_STORE` | `store`, with the feature `persistence` |
-/// | `AKT_ACCEPT_SCHEMA` | `accept_schema`, separated by commas, with the feature `persistence` |
+/// | `AKT_ACCEPT_SCHEMA` | `accept_schema`, separated by commas |
 /// | `AKT_TLS_SERVER_NAME` | [`Identity::server_name`] |
 /// | `AKT_DEV_SECRET` | [`Identity::development`] |
 /// | `AKT_JOIN_TIMEOUT` | [`join_timeout`](Self::join_timeout), such as `30s` |
@@ -307,7 +307,7 @@ impl NodeBuilder {
         {
             self = self.with_store_env()?;
         }
-        Ok(self)
+        self.with_accept_env()
     }
 
     /// Applies the environment, and passes each setting to the builder that uses it.
@@ -353,7 +353,8 @@ impl NodeBuilder {
                 }
                 let kinds = self.kinds.into_iter();
                 let grains = kinds.fold(Grains::builder(&cluster), |grains, add| add(grains));
-                // First, because the check of the grains records this release as started.
+                // These two come first, because the check of the store records this release as started.
+                let grains = grains.check_migrated_types().await?;
                 #[cfg(feature = "persistence")]
                 Definition::check_all(&self.projections, &system).await?;
                 #[cfg(feature = "persistence")]

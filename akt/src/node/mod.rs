@@ -3,6 +3,7 @@
 //! A [`Node`] starts an actor system, remoting, membership and grains in one step, and runs alone or
 //! as a member of a cluster. A [`Client`] calls a cluster without joining it. See [`Node`] for an example.
 
+mod accept;
 #[cfg(feature = "admin")]
 mod admin;
 mod builder;

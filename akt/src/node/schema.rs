@@ -9,33 +9,11 @@ use crate::persistence::data::UnregisteredKind;
 use crate::projection::Definition;
 
 impl NodeBuilder {
-    /// Starts even if the kind, saga, durable actor or projection with this name does not match the stored data. See
-    /// [`GrainsBuilder::accept_schema`](crate::grain::GrainsBuilder::accept_schema).
-    ///
-    /// `AKT_ACCEPT_SCHEMA` adds further names, separated by commas.
-    pub fn accept_schema(self, kind: impl Into<String>) -> Self {
-        let kind: String = kind.into();
-        self.grains(move |grains| grains.accept_schema(kind))
-    }
-
-    /// Applies the variables that a start and a check share.
     pub(super) fn with_store_env(mut self) -> Result<Self, NodeError> {
         if let Some(url) = var("AKT_STORE")? {
             self.system = self
                 .system
                 .extension_with(move |system| StoreSource::overridden(system, &url));
-        }
-        let Some(list) = var("AKT_ACCEPT_SCHEMA")? else {
-            return Ok(self);
-        };
-        // The name of a generic kind can contain commas.
-        let mut depth = 0_i32;
-        let is_separator = |character: char| {
-            depth += i32::from(character == '<') - i32::from(character == '>');
-            character == ',' && depth == 0
-        };
-        for kind in list.split(is_separator) {
-            self = self.accept_schema(kind.trim());
         }
         Ok(self)
     }
@@ -85,7 +63,7 @@ impl NodeBuilder {
         Box::pin(async move {
             if self.reads_env {
                 super::environment::check()?;
-                self = self.with_store_env()?;
+                self = self.with_store_env()?.with_accept_env()?;
             }
             let projections = std::mem::take(&mut self.projections);
             self.inspect_registrations(move |grains| {

@@ -7,6 +7,8 @@
 //! | A durable actor | [`renamed_actors`](super::renamed_actors) |
 //! | A projection or a part | `projection::identity` |
 //! | The home of a grain | `grain::durable::rehomed` |
+//!
+//! A migrated field is not stored, so `grain::migrated_types` compares it with the running nodes.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;

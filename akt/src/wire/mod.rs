@@ -34,6 +34,8 @@ mod serde_info;
 #[cfg(test)]
 mod tests;
 mod times;
+#[cfg(feature = "cluster")]
+mod type_shape;
 mod view;
 
 pub(crate) use adapter::Adapter;
@@ -99,6 +101,8 @@ pub use schema::Schema;
 #[cfg_attr(not(feature = "persistence"), allow(unused_imports))]
 pub(crate) use schema::WireType;
 pub use times::UnixTime;
+#[cfg(feature = "cluster")]
+pub(crate) use type_shape::TypeShape;
 pub use view::{Archived, View};
 
 // Support for generated code.

@@ -3,4 +3,5 @@
 mod grains;
 mod handoff;
 mod membership;
+mod migrated_types;
 mod restart;

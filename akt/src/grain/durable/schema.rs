@@ -138,15 +138,6 @@ pub(super) async fn record(service: Arc<Service>, durable: Arc<DurableService>) 
 }
 
 impl GrainsBuilder {
-    /// Turns the schema check off for the durable kind, saga, durable actor or projection with this name.
-    ///
-    /// The start records what it has accepted, so later starts pass without this setting. A durable
-    /// actor needs the setting until it has stored data of its own.
-    pub fn accept_schema(self, name: impl Into<String>) -> Self {
-        identity::accept(self.system(), name.into());
-        self
-    }
-
     /// Keeps a kind that this node does not host for the schema check.
     pub(in crate::grain) fn add_kind_of_other_role(&mut self, kind: Registration) {
         let check = SchemaCheck::of(self.system());

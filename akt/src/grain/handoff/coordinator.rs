@@ -16,7 +16,7 @@ use crate::cluster::{Cluster, Member, Placements, group_marker, slice_marker, we
 use crate::grain::entry::Entry;
 use crate::grain::handoff::Fence;
 use crate::grain::handoff::resolve::Resolving;
-use crate::grain::proto::{Layout, Request, Response, Roster, Status};
+use crate::grain::proto::{Layout, MigratedKind, Request, Response, Roster, Status};
 use crate::remote::{ControlError, NodeId, NodeSender};
 use crate::system::Recurring;
 use crate::wire::{KeyField, KindId};
@@ -85,6 +85,7 @@ pub(in crate::grain) struct Hosting {
     pub(in crate::grain) stateless: Vec<KindId>,
     /// The registered actor kinds that need the store.
     pub(in crate::grain) durable_actors: Vec<KindId>,
+    pub(in crate::grain) migrated: Vec<MigratedKind>,
     pub(in crate::grain) has_strict: bool,
     /// The kinds that are not strict here. One is removed when it is reported as strict elsewhere.
     pub(in crate::grain) unreported_ordinary: Mutex<Vec<WireName>>,

@@ -46,6 +46,10 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
         Request::Store => respond(call, &crate::grain::durable::describe_store(&service)),
         #[cfg(not(feature = "persistence"))]
         Request::Store => respond(call, &Response::Done),
+        Request::MigratedTypes => {
+            let kinds = service.coordinator().hosting.migrated.clone();
+            respond(call, &Response::MigratedTypes(kinds));
+        }
         // These two are handled without a task, to keep their order with the sender's calls.
         Request::Stop { kind, key, how } => {
             stop(&service, from, kind, &key, StopKind::from_code(how));

@@ -8,7 +8,7 @@ use rkyv::rancor::Error;
 use rkyv::util::AlignedVec;
 use rkyv::{Archive, Deserialize, Serialize};
 
-use crate::wire::KindId;
+use crate::wire::{KindId, TypeShape};
 
 /// The state of a node's grain service. It only moves down this list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Archive, Serialize, Deserialize)]
@@ -64,6 +64,17 @@ pub(in crate::grain) enum Request {
     Discard { kind: KindId, key: Vec<u8> },
     /// Asks which store the node uses. `Done` means that it hosts no durable kind.
     Store,
+    /// Asks for the types of the fields that the node's grains carry along when they move.
+    MigratedTypes,
+}
+
+/// The migrated types of a kind that a node hosts.
+#[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
+pub(in crate::grain) struct MigratedKind {
+    pub(in crate::grain) kind: KindId,
+    pub(in crate::grain) fields: Vec<TypeShape>,
+    /// The fields in the other releases that had run in the cluster when the node started, newest first.
+    pub(in crate::grain) earlier: Vec<Vec<TypeShape>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
@@ -85,6 +96,7 @@ pub(in crate::grain) enum Response {
         kinds: Vec<KindId>,
         id: u64,
     },
+    MigratedTypes(Vec<MigratedKind>),
 }
 
 macro_rules! codec {

@@ -7,5 +7,5 @@ mod roster;
 mod tests;
 
 pub(super) use layout::Layout;
-pub(super) use message::{Request, Response, Status};
+pub(super) use message::{MigratedKind, Request, Response, Status};
 pub(super) use roster::{Contest, Roster};

@@ -1,0 +1,274 @@
+//! A node that could not read the migrated fields of the running nodes fails to start.
+
+use akt::Node;
+use akt::grain::{GrainKind, GrainsError};
+use akt::node::{NodeBuilder, NodeError};
+use akt::prelude::*;
+use akt_tests::nodes::member;
+
+/// Declares a module with a release of `Meter`, whose migrated `Window` adds samples to the field `$sum`.
+macro_rules! release {
+    ($module:ident, $sum:ident, $($types:item)*) => {
+        mod $module {
+            use super::*;
+
+            $($types)*
+
+            #[grain(key = u64, name = "Meter")]
+            #[derive(Default)]
+            struct Meter {
+                window: Window,
+            }
+
+            #[handlers]
+            impl Meter {
+                #[handler]
+                pub fn add(&mut self, sample: u64) -> u64 {
+                    self.window.$sum += sample;
+                    self.window.$sum
+                }
+            }
+
+            pub const RELEASE: Release = Release {
+                host: |node| {
+                    node.grain_kind(GrainKind::<Meter>::default().migrate(|meter| &mut meter.window))
+                },
+                add: |node, key, sample| {
+                    let meter = node.grain::<Meter>(key);
+                    Box::pin(async move { meter.add(sample).await.unwrap() })
+                },
+            };
+        }
+    };
+}
+
+#[derive(Clone, Copy)]
+struct Release {
+    host: fn(NodeBuilder) -> NodeBuilder,
+    add: fn(&Node, u64, u64) -> futures_util::future::BoxFuture<'static, u64>,
+}
+
+/// Declares a release in which only the type in the window's list differs from the first.
+macro_rules! nested {
+    ($module:ident, $($types:item)*) => {
+        release!($module, sum,
+            #[message] #[derive(Default)] struct Window { sum: u64, marks: Vec<Mark> }
+            $($types)*
+        );
+    };
+}
+
+/// A release that declares no `Mark` of its own has this one.
+#[message]
+enum Mark {
+    Gap { length: u32 },
+    Group(Vec<Mark>),
+}
+
+nested!(first,);
+nested!(
+    required_in_variant,
+    #[message]
+    enum Mark {
+        Gap { length: u32, cause: u8 },
+        Group(Vec<Mark>),
+    }
+);
+nested!(
+    other_type,
+    #[message]
+    enum Mark {
+        Gap { length: String },
+        Group(Vec<Mark>),
+    }
+);
+nested!(
+    renamed_variant,
+    #[message]
+    enum Mark {
+        Hole { length: u32 },
+        Group(Vec<Mark>),
+    }
+);
+nested!(
+    compatible_variants,
+    #[message(name = "Note")]
+    enum Mark {
+        #[rename_from = "Gap"]
+        Hole {
+            #[rename_from = "length"]
+            size: Option<u64>,
+            #[default]
+            cause: u8,
+        },
+        Group(Vec<Mark>),
+        Reset,
+    }
+);
+
+release!(
+    required,
+    sum,
+    #[message]
+    #[derive(Default)]
+    struct Window {
+        sum: u64,
+        marks: Vec<Mark>,
+        peak: i64,
+    }
+);
+release!(
+    defaulted,
+    sum,
+    #[message]
+    #[derive(Default)]
+    struct Window {
+        sum: u64,
+        marks: Vec<Mark>,
+        #[default]
+        peak: i64,
+        low: Option<i64>,
+    }
+);
+release!(
+    renamed,
+    total,
+    #[message]
+    #[derive(Default)]
+    struct Window {
+        #[default]
+        total: u64,
+        marks: Vec<Mark>,
+    }
+);
+release!(
+    declared,
+    total,
+    #[message]
+    #[derive(Default)]
+    struct Window {
+        #[rename_from = "sum"]
+        total: u64,
+        marks: Vec<Mark>,
+    }
+);
+release!(
+    shorter,
+    sum,
+    #[message]
+    #[derive(Default)]
+    struct Window {
+        sum: u64,
+    }
+);
+release!(
+    replaced,
+    sum,
+    #[message(drop_fields("marks"))]
+    #[derive(Default)]
+    struct Window {
+        sum: u64,
+        #[default]
+        peak: i64,
+    }
+);
+release!(converted, total,
+    #[message(part, name = "Window")] struct WindowV1 { sum: u64 }
+    #[message(version = 2, from(WindowV1))] #[derive(Default)] struct Window { total: u64 }
+    impl From<WindowV1> for Window {
+        fn from(old: WindowV1) -> Self {
+            Self { total: old.sum }
+        }
+    }
+);
+
+const GRAINS: u64 = 20;
+
+fn joining(release: Release, name: &str, seed: &Node) -> NodeBuilder {
+    (release.host)(member(name, &[seed.cluster().local_node().addr]))
+}
+
+async fn first_node() -> Node {
+    let node = (first::RELEASE.host)(member("old", &[]))
+        .start()
+        .await
+        .unwrap();
+    for key in 0..GRAINS {
+        (first::RELEASE.add)(&node, key, 5).await;
+    }
+    node
+}
+
+async fn assert_sums_kept(release: Release, node: &Node) {
+    for key in 0..GRAINS {
+        assert_eq!((release.add)(node, key, 0).await, 5);
+    }
+}
+
+#[tokio::test]
+async fn change_that_loses_state_is_refused() {
+    let old = first_node().await;
+    for (index, (release, fix)) in [
+        (
+            required::RELEASE,
+            "`peak` is new in `Window`; give it a `#[default]`",
+        ),
+        (required_in_variant::RELEASE, "`cause` is new in `Mark`"),
+        (renamed::RELEASE, r#"#[rename_from = "sum"]"#),
+        (renamed_variant::RELEASE, r#"#[rename_from = "Gap"]"#),
+        (other_type::RELEASE, "`string` cannot be read from `u32`"),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let node = joining(release, &format!("new-{index}"), &old);
+        match node.accept_schema("Another").start().await {
+            Err(NodeError::Grains(error @ GrainsError::MigratedType { .. })) => {
+                assert!(error.to_string().contains(fix), "{error}");
+            }
+            other => panic!("expected {fix}, got {other:?}"),
+        }
+    }
+    assert_sums_kept(first::RELEASE, &old).await;
+    old.shutdown().await;
+}
+
+#[tokio::test]
+async fn compatible_change_keeps_the_state_and_can_be_rolled_back() {
+    for release in [
+        first::RELEASE,
+        compatible_variants::RELEASE,
+        defaulted::RELEASE,
+        declared::RELEASE,
+        // The first release cannot read the state of these, but is not refused.
+        shorter::RELEASE,
+        replaced::RELEASE,
+        converted::RELEASE,
+    ] {
+        let old = first_node().await;
+        let new = joining(release, "new", &old).start().await.unwrap();
+        old.shutdown().await;
+        assert_sums_kept(release, &new).await;
+
+        // This node has never met the first release.
+        let restarted = joining(release, "restarted", &new).start().await.unwrap();
+        new.shutdown().await;
+        let rolled_back = joining(first::RELEASE, "rolled-back", &restarted);
+        rolled_back.start().await.unwrap().shutdown().await;
+        restarted.shutdown().await;
+    }
+}
+
+#[tokio::test]
+async fn accepted_change_needs_the_setting_only_on_its_first_node() {
+    let old = first_node().await;
+    let accepting = joining(required::RELEASE, "new", &old).accept_schema("Meter");
+    let new = accepting.start().await.unwrap();
+    let second = joining(required::RELEASE, "second", &new)
+        .start()
+        .await
+        .unwrap();
+    for node in [second, new, old] {
+        node.shutdown().await;
+    }
+}
