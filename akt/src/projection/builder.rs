@@ -339,7 +339,8 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     ///
     /// # Errors
     /// Fails if the name is invalid or taken, or if the store fails or lacks SQL that is needed. It also fails if
-    /// the projection is new, and seems to be a stored one that was [renamed](Self::renamed_from).
+    /// the projection is new, and seems to be a stored one that was [renamed](Self::renamed_from). So start a new
+    /// projection after the existing ones that read its kind.
     pub async fn start(self, cluster: &Cluster) -> Result<ProjectionHandle, ProjectionError> {
         let name = self.options.name;
         let definitions = self.into_definitions();

@@ -75,9 +75,14 @@ impl Projections {
 
     /// Refers to the projection with this name.
     pub fn get(&self, name: impl Into<String>) -> ProjectionHandle {
+        self.stored_as(Service::of(self.cluster.system()).stored_name(name.into()))
+    }
+
+    /// Refers to a record, even if a renamed projection has its name in the code.
+    pub(super) fn stored_as(&self, name: impl Into<String>) -> ProjectionHandle {
         ProjectionHandle {
             all: self.clone(),
-            name: Service::of(self.cluster.system()).stored_name(name.into()),
+            name: name.into(),
         }
     }
 
@@ -553,12 +558,12 @@ impl ProjectionHandle {
     }
 
     fn root(&self) -> Self {
-        self.all.get(parts::root_name(&self.name))
+        self.all.stored_as(parts::root_name(&self.name))
     }
 
     async fn parts(&self, store: &dyn Store) -> Result<Vec<Self>, StoreError> {
         let parts = Record::load_parts(store, &self.name).await?.into_iter();
-        Ok(parts.map(|part| self.all.get(part.name)).collect())
+        Ok(parts.map(|part| self.all.stored_as(part.name)).collect())
     }
 
     fn change(

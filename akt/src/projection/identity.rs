@@ -30,18 +30,19 @@ pub(crate) enum Added {
 }
 
 pub(super) fn program(system: &ActorSystem, definitions: &[Definition], added: Added) -> Program {
-    let mut names = Service::of(system).names();
-    names.extend(definitions.iter().map(|it| it.options.name));
+    // One that is added later forms a group of its own, or else the builder's next start would retire it.
+    let names = definitions.iter().map(|it| it.options.name);
     Program {
         name: system.name().to_owned(),
-        names: names.into_iter().map(str::to_owned).collect(),
+        names: names.map(str::to_owned).collect(),
         is_partial: added == Added::Later,
         homes: BTreeMap::new(),
     }
 }
 
-/// Records the projections of a program, so that its next release is compared with them.
-pub(super) async fn record(store: &dyn Store, program: &Program) -> Result<(), StoreError> {
+/// Records the projections of a program, so that its next release is compared with them. A failure does not stop the
+/// node, whose projections have passed the check.
+pub(super) async fn record(store: &dyn Store, program: &Program) {
     // Nodes that start together conflict, so their retries must spread out.
     let backoff = Backoff::exponential(EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN);
     let mut delays = backoff.jitter(1.0).delays();
@@ -51,7 +52,10 @@ pub(super) async fn record(store: &dyn Store, program: &Program) -> Result<(), S
             Err(error) if error.is_transient() && time::now() < deadline => {
                 time::sleep(delays.advance()).await;
             }
-            result => return result,
+            Err(error) => {
+                return tracing::warn!(%error, "failed to record the projections in the store");
+            }
+            Ok(()) => return,
         }
     }
 }
@@ -92,6 +96,7 @@ async fn check(definitions: &[Definition], system: &ActorSystem) -> Result<(), S
         let is_replaced = |other: &&StoredProjection| {
             other.kind == options.kind
                 && other.offsets.iter().any(|offset| *offset > 0)
+                && !Service::of(system).runs(&other.name)
                 && programs.is_left_by(&program, &other.name)
         };
         if let Some(other) = stored.iter().find(is_replaced) {

@@ -99,10 +99,6 @@ impl Service {
         system.extension_or(Self::default)
     }
 
-    pub(super) fn names(&self) -> Vec<&'static str> {
-        self.running.lock().keys().copied().collect()
-    }
-
     pub(super) fn stored_name(&self, name: String) -> String {
         let stored = self.stored_names.lock().get(name.as_str()).copied();
         stored.map_or(name, str::to_owned)
@@ -159,7 +155,7 @@ impl Definition {
             all.push(definition.register(cluster).await?);
         }
         if let Some(store) = all.first().map(|it| Arc::clone(&it.store)) {
-            Box::pin(identity::record(&*store, &program)).await?;
+            Box::pin(identity::record(&*store, &program)).await;
         }
         Ok(all)
     }

@@ -127,7 +127,7 @@ pub(crate) enum ClusterCommand {
         action: ProjectionAction,
         /// The projection's name.
         name: String,
-        /// Rebuild even if events were deleted. The output will lack them.
+        /// Rebuild even if no setup clears the output, or if events were deleted.
         #[arg(long)]
         force: bool,
     },

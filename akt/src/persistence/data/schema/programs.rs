@@ -81,15 +81,14 @@ impl Programs {
         if program.names.contains(name) {
             return false;
         }
-        let Some((owner, group)) = self.groups.iter().find(|(_, group)| group.contains(name))
-        else {
-            return !self.retired.contains(name);
-        };
         let overlaps = |group: &BTreeSet<String>| !group.is_disjoint(&program.names);
+        let owner = self.groups.iter().find(|(_, group)| group.contains(name));
         if self.groups.iter().any(|(_, group)| overlaps(group)) {
-            overlaps(group)
-        } else {
-            *owner == program.name
+            return owner.is_some_and(|(_, group)| overlaps(group));
+        }
+        match owner {
+            Some((system_name, _)) => *system_name == program.name,
+            None => !self.retired.contains(name),
         }
     }
 
