@@ -116,7 +116,7 @@ impl Countdown {
     async fn rebuild(&self, projection: &ProjectionHandle, events: u64) -> f64 {
         self.left.store(events, Ordering::Relaxed);
         let began = now();
-        projection.rebuild().await.unwrap();
+        projection.force_rebuild().await.unwrap();
         self.done.notified().await;
         let seconds = now() - began;
         projection.pause().await.unwrap();

@@ -209,7 +209,7 @@ fn move_store(akt: &mut Akt<'_>, target: &str) {
     akt.expect("data calls bank.Account", 0, "deposit(amount: 5)");
     akt.expect("get backlog", 0, "bank.Account");
     assert_eq!(akt.run("data tasks bank.Account"), (0, String::new()));
-    akt.expect("store export sqlite:old.db live.akt", 0, "8 entities");
+    akt.expect("store export sqlite:old.db live.akt", 0, "9 entities");
     akt.expect("store export sqlite:old.db live.akt", 1, "exists");
     akt.expect("store check live.akt", 0, "5 events");
     drop(bank);
@@ -221,7 +221,7 @@ fn move_store(akt: &mut Akt<'_>, target: &str) {
     akt.expect("store copy sqlite:typo.db sqlite:x.db", 1, "does not exist");
     assert!(!akt.dir.join("typo.db").exists() && !akt.dir.join("x.db").exists());
     let copy = format!("store copy sqlite:old.db {target}");
-    akt.expect(&copy, 0, "copied 8 entities, 5 events, 6 records");
+    akt.expect(&copy, 0, "copied 9 entities, 5 events, 6 records");
     akt.expect(&copy, 1, "not empty");
     akt.expect(&format!("store import live.akt {target}"), 1, "not empty");
 }

@@ -376,7 +376,8 @@ fn projections_are_listed_and_controlled() {
     assert!(printed.contains("event 1 of Lamp") && !printed.contains('\x1b'));
     akt.expect("projection skip lamps", 0, "lamps is");
     akt.eventually("get projections --json", 0, r#""lag":0"#);
-    akt.expect("projection rebuild lamps", 0, "lamps is");
+    akt.expect("projection rebuild lamps", 1, "has no setup");
+    akt.expect("projection rebuild lamps --force", 0, "lamps is");
     akt.eventually("get projections", 0, "halted");
 
     let clicks = Projection::new("clicks", Feed::events::<Button>(), |_, _| async { Ok(()) });

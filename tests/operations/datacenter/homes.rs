@@ -71,14 +71,12 @@ impl Wallet {
 }
 
 #[tokio::test]
-async fn changed_home_is_logged_unless_it_shares_the_store() {
+async fn changed_home_is_refused_unless_it_shares_the_store() {
     let warnings = Warnings::capture();
     let store = MemoryStore::new();
     let node = |local: &'static str, homes: [&'static str; 3]| {
         let kind = GrainKind::<Wallet>::default().home(move |key| homes[*key as usize]);
         let node = bare(config(local, &plane()).trust(["eu", "us"]));
-        // Kinds with a home may share a store even under the defaults that refuse other clusters.
-        let node = node;
         node.store(store.clone()).grain_kind(kind)
     };
     let _us = start(node("us", ["us"; 3])).await;
@@ -89,9 +87,21 @@ async fn changed_home_is_logged_unless_it_shares_the_store() {
     eu.shutdown().await;
 
     // The first grain stays, and the second moves to a datacenter that shares the store.
-    let _eu = start(node("eu", ["eu", "us", "asia"])).await;
+    start(node("eu", ["eu", "us", "eu"])).await.shutdown().await;
+
+    let moved = || node("eu", ["eu", "us", "asia"]);
+    for _ in 0..2 {
+        let error = moved().start().await.unwrap_err().to_string();
+        assert!(error.contains("whose home is now `asia`"), "{error}");
+    }
+    let accepting = start(moved().accept_schema("Wallet")).await;
     let is_logged = || warnings.take().contains(r#"homes={"asia"}"#);
     until("the warning", is_logged).await;
+    accepting.shutdown().await;
+
+    // A restart needs no setting, and neither does a rollback.
+    start(moved()).await.shutdown().await;
+    start(node("eu", ["eu"; 3])).await.shutdown().await;
 }
 
 #[tokio::test]
@@ -112,7 +122,8 @@ async fn changed_home_is_found_after_the_first_page() {
     }
     eu.shutdown().await;
 
-    let _eu = start(node("asia")).await;
+    // A start may not read that far in time, so the running node reads all keys.
+    let _eu = start(node("asia").accept_schema("Wallet")).await;
     let is_logged = || warnings.take().contains(r#"homes={"asia"}"#);
     until("the warning", is_logged).await;
 }
@@ -141,7 +152,8 @@ async fn dropped_field_is_erased_only_in_its_home() {
     }
     first.shutdown().await;
 
-    let second = start(node().grain_kind(GrainKind::<EmptyWallet>::default().home(home))).await;
+    let kind = GrainKind::<EmptyWallet>::default().home(home);
+    let second = start(node().grain_kind(kind).accept_schema("Wallet")).await;
     second
         .stored::<EmptyWallet>()
         .force_erase_dropped_fields()

@@ -167,6 +167,69 @@ async fn replaced_field_keeps_the_values_of_idle_grains() {
     assert_eq!(node.grain::<Cents>(7).cents().await, Ok(700));
 }
 
+release!(OnlyCents, (durable), { #[default] cents: u64 }, |price, key| price.cents = key * 100);
+
+async fn assert_refused<R: Release>(store: &MemoryStore, reason: &str) {
+    let error = R::on(store).start().await.unwrap_err().to_string();
+    assert!(error.contains(reason), "{error}");
+}
+
+async fn migrate(store: &MemoryStore) {
+    let node = Both::deploy(store).await;
+    node.stored::<Both>().migrate().await.unwrap();
+    node.shutdown().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleting_or_dropping_a_field_is_refused_until_the_migration_has_run() {
+    let store = Euros::filled(GRAINS).await;
+    Both::deploy(&store).await.shutdown().await;
+    assert_refused::<Cents>(&store, "but not yet `cents`").await;
+    assert_refused::<OnlyCents>(&store, "but not yet `cents`").await;
+    migrate(&store).await;
+    Cents::deploy(&store.backup()).await;
+    OnlyCents::deploy(&store).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn rollback_after_a_migration_needs_another_one() {
+    let store = Euros::filled(GRAINS).await;
+    migrate(&store).await;
+    let node = Euros::deploy(&store).await;
+    node.grain::<Euros>(1).save(7).await.unwrap();
+    node.shutdown().await;
+
+    Both::deploy(&store).await.shutdown().await;
+    assert_refused::<Cents>(&store, "has run since the last migration").await;
+    migrate(&store).await;
+    let node = Cents::deploy(&store).await;
+    assert_eq!(node.grain::<Cents>(1).cents().await, Ok(700));
+}
+
+#[tokio::test(start_paused = true)]
+async fn start_that_reads_only_a_sample_relies_on_the_recorded_migration() {
+    let slow = || Fault::Slow(std::time::Duration::from_millis(20));
+    let count = 400;
+    let store = Euros::filled(count).await;
+    // Only a grain that the sample does not reach is left unmigrated.
+    let node = Both::deploy(&store).await;
+    for key in 0..count - 1 {
+        Both::write(&node, key).await;
+    }
+    node.shutdown().await;
+    store.inject(slow());
+    assert_refused::<Cents>(&store, "were not migrated since `Self::cents`").await;
+
+    store.heal();
+    migrate(&store).await;
+    store.inject(slow());
+    let node = Cents::deploy(&store).await;
+    assert_eq!(
+        node.grain::<Cents>(count - 1).cents().await,
+        Ok((count - 1) * 100)
+    );
+}
+
 #[tokio::test(start_paused = true)]
 async fn only_force_erases_unmigrated_values() {
     let store = Euros::filled(GRAINS).await;
@@ -174,9 +237,11 @@ async fn only_force_erases_unmigrated_values() {
     Both::write(&node, GRAINS).await;
     node.shutdown().await;
 
-    let warnings = Warnings::capture();
-    let node = Cents::deploy(&store).await;
-    assert!(warnings.take().contains("but not yet `cents`"));
+    let node = Cents::on(&store)
+        .accept_schema("Price")
+        .start()
+        .await
+        .unwrap();
     let stored = node.stored::<Cents>();
     let error = stored.migrate().await.unwrap_err().to_string();
     assert!(error.contains("would erase `euros`"), "{error}");

@@ -4,7 +4,6 @@ use std::marker::PhantomData;
 
 use akt::grain::GrainKind;
 use akt::node::{NodeBuilder, NodeError};
-use akt_tests::support::Warnings;
 
 use crate::durable::cluster::identity;
 use crate::durable::fixtures::*;
@@ -151,9 +150,7 @@ async fn kind_that_has_started_once_is_never_refused() {
     let store = store_with_a_balance().await;
     let swapped = || builder(store.clone()).grain::<Wallet<Queue>>();
     assert_starts(swapped().accept_schema("Wallet<Queue>")).await;
-    let warnings = Warnings::capture();
     assert_starts(swapped()).await;
-    assert!(warnings.take().contains("this kind has no data"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -29,6 +29,7 @@ pub mod fixtures;
 mod gate;
 mod handler_errors;
 mod hang_ups;
+mod identity;
 mod index_queries;
 mod index_stores;
 mod instantiations;

@@ -87,7 +87,10 @@ async fn check_rename(url: &str, keys: Option<Encryption>) {
     node.projection("sales").caught_up().await.unwrap();
     node.shutdown().await;
 
-    let report = new::hosting(base(0)).check_schema().await.unwrap();
+    let error = new::hosting(base(0)).check_schema().await.unwrap_err();
+    assert!(error.to_string().contains("`akt store rename`"), "{error}");
+    let accepting = new::hosting(base(0)).accept_schema("shop.Till");
+    let report = accepting.check_schema().await.unwrap();
     assert_eq!(report[0].same_schema, ["shop.Till"]);
     let rename = KindRename::new("Till", "shop.Till");
     let rename = keys.iter().cloned().fold(rename, KindRename::encryption);

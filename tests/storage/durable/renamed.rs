@@ -1,4 +1,4 @@
-//! The warning about a renamed kind. `Account` stands for the new name of `List`.
+//! The warning about a stored kind that no node hosts. `Account` replaces `List`, and is too different to be refused.
 
 use akt::persistence::StoreSource;
 use akt_tests::support::{Warnings, eventually};
@@ -65,56 +65,5 @@ async fn warning_waits_until_no_member_hosts_the_old_name() {
     assert!(!logged.contains("unhosted"), "{logged}");
     old.shutdown().await;
     expect_warning(&warnings).await;
-    new.shutdown().await;
-}
-
-#[actor(durable, name = "Tally")]
-struct Tally(u64);
-
-#[handlers]
-impl Tally {
-    #[handler]
-    fn add(&mut self) -> u64 {
-        self.0 += 1;
-        self.0
-    }
-}
-
-/// The new name of `Tally`.
-#[actor(durable, name = "Score")]
-struct Score(u64);
-
-#[handlers]
-impl Score {
-    #[handler]
-    fn add(&mut self) -> u64 {
-        self.0 += 1;
-        self.0
-    }
-}
-
-#[tokio::test]
-async fn renamed_actor_causes_a_warning() {
-    const WARNING: &str = r#"stored_as="Tally""#;
-    let warnings = Warnings::capture();
-    let folder = tempfile::tempdir().unwrap();
-    let url = format!("sqlite:{}", folder.path().join("store.db").display());
-    let old = builder(url.as_str()).start().await.unwrap();
-    let tally = old.system().spawn(Tally(0)).name("visits").await.unwrap();
-    assert_eq!(tally.add().await, Ok(1));
-    old.shutdown().await;
-
-    let new = builder(url.as_str()).start().await.unwrap();
-    // The first name sorts just before the stored one.
-    for name in ["visit", "visits"] {
-        let score = new.system().spawn(Score(0)).name(name).await.unwrap();
-        assert_eq!(score.add().await, Ok(1));
-    }
-    eventually("the warning", async || {
-        let logged = warnings.take();
-        assert!(!logged.contains(r#"/visit""#), "{logged}");
-        logged.contains(WARNING)
-    })
-    .await;
     new.shutdown().await;
 }

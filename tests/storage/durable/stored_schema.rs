@@ -237,7 +237,7 @@ async fn check_without_a_node_writes_nothing() {
 
 #[tokio::test(start_paused = true)]
 async fn golden_file_loads() {
-    for version in [1, 2, 3, 4] {
+    for version in [1, 2, 3, 4, 5] {
         let path = format!("compat/stored-schema-{version}.bin");
         let store = claimed().await;
         let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
@@ -257,7 +257,7 @@ async fn golden_file_loads() {
         overwrite(&store, grain, Some(vec![1, 0])).await;
         let commits = store.commits();
         deploy::<First>(&store).await.unwrap();
-        assert_eq!(store.commits() - commits, u64::from(version < 4));
+        assert_eq!(store.commits() - commits, u64::from(version < 5));
     }
 }
 

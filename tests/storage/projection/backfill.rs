@@ -132,7 +132,7 @@ async fn deploy_twice(builder: impl Fn() -> NodeBuilder) {
     let node = upgrade(builder(), &orders).await;
     wait_until_caught_up(&node).await;
     assert_eq!(orders.take(), each_once(46));
-    node.projection("p").rebuild().await.unwrap();
+    node.projection("p").force_rebuild().await.unwrap();
     wait_until_caught_up(&node).await;
     assert_eq!(orders.take(), each_once(46));
     node.shutdown().await;
@@ -270,7 +270,7 @@ async fn backfill_continues_after_a_crash() {
     wait_until_caught_up(&node).await;
     assert_eq!(recorded(&crashed).await, 600);
     orders.take();
-    node.projection("p").rebuild().await.unwrap();
+    node.projection("p").force_rebuild().await.unwrap();
     wait_until_caught_up(&node).await;
     assert_eq!(orders.take(), each_once(600));
 }
@@ -375,7 +375,7 @@ async fn state_that_cannot_become_an_event_is_reported() {
     node.grain::<After>(2).pad(0).await.unwrap();
     let damaged = node.stored::<After>().entity(&3).unwrap();
     damaged.reset().await.unwrap();
-    projection.rebuild().await.unwrap();
+    projection.force_rebuild().await.unwrap();
     status(&projection, |it| {
         it.state == State::Running && !it.is_incomplete
     })

@@ -204,7 +204,7 @@ async fn jetstream_gets_each_event_once_despite_an_outage() {
     server.start(&script, "Server is ready").await;
     caught_up(&projection).await;
     assert_eq!(metric(&node, "skipped_total"), 1);
-    projection.rebuild().await.unwrap();
+    projection.force_rebuild().await.unwrap();
     caught_up(&projection).await;
 
     assert_eq!(stream.get_info().await.unwrap().state.messages, 400);

@@ -153,7 +153,7 @@ async fn start_at_end_and_filter_select_events() {
     let projection = even.start_at_end().start(node.cluster()).await.unwrap();
     deposit(&node, "a", [3, 4]).await;
     caught_up(&projection).await;
-    projection.rebuild().await.unwrap();
+    projection.force_rebuild().await.unwrap();
     caught_up(&projection).await;
     assert_eq!(seen.of("a"), [4, 2, 4]);
 }

@@ -45,6 +45,10 @@ fn summing(name: &'static str, sum: &Arc<AtomicU64>) -> Projection<u64, u64> {
     })
 }
 
+fn with_setup<K: GrainKey, T: 'static>(projection: Projection<K, T>) -> Projection<K, T> {
+    projection.setup(|_| async { Ok(()) })
+}
+
 async fn is_incomplete(projection: &ProjectionHandle) -> bool {
     caught_up(projection).await;
     projection.status().await.unwrap().is_incomplete
@@ -104,7 +108,7 @@ async fn check_state_changes(node: &Node, other: &Node) {
             .unwrap();
     }
     let labels = Projection::new("labels", Feed::states::<Label>(), |_, _| async { Ok(()) });
-    let labels = labels.start(node.cluster()).await.unwrap();
+    let labels = with_setup(labels).start(node.cluster()).await.unwrap();
     for _ in 0..2 {
         assert!(!is_refused(&other.projection("labels")).await);
     }
@@ -114,7 +118,7 @@ async fn check_state_changes(node: &Node, other: &Node) {
 async fn check_erasure_and_deletion(node: &Node) {
     let start = async |name| {
         let projection = Projection::new(name, accounts(), |_, _| async { Ok(()) });
-        projection.start(node.cluster()).await.unwrap()
+        with_setup(projection).start(node.cluster()).await.unwrap()
     };
     join_all(["a", "b"].map(|key| deposit(node, key, [1, 2]))).await;
     node.erase::<Account>("a".into()).await.unwrap();
@@ -174,7 +178,7 @@ async fn deleted_events_are_detected_after_the_first_page_of_entities() {
     for key in 0..PROJECTION_BATCH {
         append_raw(&store, &format!("{key:04}"), b"").await;
     }
-    let (node, projection) = start(store, Seen::default().projection()).await;
+    let (node, projection) = start(store, with_setup(Seen::default().projection())).await;
     deposit(&node, "last", [1]).await;
     assert!(!is_refused(&projection).await);
     node.grain::<Account>("last".into()).close().await.unwrap();

@@ -176,7 +176,7 @@ async fn record_of_an_earlier_release_has_new_keys_only_if_it_was_rebuilt() {
     let (node, projection) = start(store.clone(), suffixes(&log)).await;
     deposit(&node, "a", [1]).await;
     caught_up(&projection).await;
-    projection.rebuild().await.unwrap();
+    projection.force_rebuild().await.unwrap();
     caught_up(&projection).await;
     node.shutdown().await;
 

@@ -3,7 +3,6 @@
 use std::{env, fs};
 
 use akt::projection::{Status, Value};
-use akt_tests::support::Warnings;
 use tokio_postgres::{Client, NoTls};
 
 use crate::projection::fixtures::*;
@@ -37,20 +36,38 @@ async fn sqlite_in_memory_applies_each_event_once() {
 }
 
 #[tokio::test]
-async fn rebuild_warns_only_without_a_setup() {
-    const WARNING: &str = "rebuilding a projection that has no setup";
-    let warnings = Warnings::capture();
-    let without_setup = Projection::sql("p", accounts(), |_, _| Ok(()));
-    for (definition, expected) in [(balances(), 0), (without_setup, 1)] {
-        let (node, projection) = start("sqlite::memory:", definition).await;
-        deposit(&node, "a", [1]).await;
-        caught_up(&projection).await;
-        assert!(!warnings.take().contains(WARNING));
-        projection.rebuild().await.unwrap();
-        caught_up(&projection).await;
-        assert_eq!(warnings.take().matches(WARNING).count(), expected);
-        node.shutdown().await;
+async fn rebuild_is_refused_only_without_a_setup() {
+    let (_folder, url) = sqlite();
+    let (node, projection) = start(&*url, balances()).await;
+    deposit(&node, "a", [1]).await;
+    projection.rebuild().await.unwrap();
+    assert_eq!(totals(&node).await, (1, 1));
+    node.shutdown().await;
+
+    let without_setup = Projection::sql("p", accounts(), |_, sql| {
+        sql.execute("INSERT INTO log VALUES ('again')", ());
+        Ok(())
+    });
+    let (node, projection) = start(&*url, without_setup).await;
+    // A node that does not run the projection knows of its setup from the store.
+    let operator = builder(&*url).exclusive_store(false).start().await.unwrap();
+    let refusal = Err(ProjectionError::NoSetup("p".to_owned()));
+    for handle in [node.projection("p"), operator.projection("p")] {
+        assert_eq!(handle.rebuild().await, refusal);
+        assert_eq!(handle.rebuild_from(std::time::UNIX_EPOCH).await, refusal);
     }
+    operator.shutdown().await;
+    assert_eq!(totals(&node).await, (1, 1));
+
+    projection.force_rebuild().await.unwrap();
+    assert_eq!(totals(&node).await, (1, 2));
+    projection
+        .force_rebuild_from(std::time::UNIX_EPOCH)
+        .await
+        .unwrap();
+    assert_eq!(totals(&node).await, (1, 3));
+    assert_eq!(projection.rebuild().await, refusal);
+    node.shutdown().await;
 }
 
 /// Nodes without a network do not see each other, so both handle every slice, as in a split brain.

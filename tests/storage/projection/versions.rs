@@ -38,7 +38,7 @@ async fn rebuild_with(new: Projection<String, Change>) -> Upgrade {
     for node in [&old, &new] {
         status(&node.projection("p"), |status| status.nodes.len() == 2).await;
     }
-    projection.rebuild().await.unwrap();
+    projection.force_rebuild().await.unwrap();
     Upgrade {
         old,
         new,
@@ -73,7 +73,7 @@ async fn rollback_halts_an_unfinished_build() {
     upgrade.new.shutdown().await;
     let halted = status(projection, |status| status.state == State::Halted).await;
     assert!(last_error(&halted).contains("app_version"));
-    projection.rebuild().await.unwrap();
+    projection.force_rebuild().await.unwrap();
     caught_up(projection).await;
     assert_eq!(upgrade.seen_by_old.of(0), [1, 1]);
     upgrade.old.shutdown().await;
@@ -81,7 +81,7 @@ async fn rollback_halts_an_unfinished_build() {
 
 async fn rebuild(node: Node) {
     let projection = node.projection("p");
-    projection.rebuild().await.unwrap();
+    projection.force_rebuild().await.unwrap();
     projection.caught_up().await.unwrap();
 }
 

@@ -205,7 +205,7 @@ async fn rotation_replaces_the_master_key_while_a_node_runs() {
 
     note(&node, 1, "c").await;
     let commits = vault.store.commits();
-    assert_eq!((both.rotate().await, both.rotate().await), (Ok(3), Ok(0)));
+    assert_eq!((both.rotate().await, both.rotate().await), (Ok(4), Ok(0)));
     assert_eq!(vault.store.commits(), commits);
     note(&node, 1, "d").await;
     assert!(vault.start(vault.under(1)).await.is_err());

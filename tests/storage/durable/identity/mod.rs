@@ -1,0 +1,283 @@
+//! A start that would orphan, misread or repeat stored data is refused and names the fix. Any other start passes.
+//!
+//! This runs every thing × change × store. Homes and migrated fields need a network, so they have tests of their
+//! own, in `operations/datacenter/homes.rs` and `distributed/cluster/migrated_types.rs`.
+
+mod records;
+mod things;
+
+use std::time::SystemTime;
+
+use akt::node::NodeBuilder;
+use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::store::EntityId;
+
+use self::Step::*;
+use self::things::Form::{self, *};
+use self::things::Thing;
+use crate::durable::fixtures::*;
+use crate::durable::stored_schema::overwrite;
+
+/// The keys of the records that akt 0.1 did not write.
+const PROGRAM_RECORDS: [&str; 2] = ["akt.kinds", "akt.projections"];
+
+/// Each step starts a node and stops it.
+#[derive(Debug, Clone, Copy)]
+enum Step {
+    Starts(&'static [Form]),
+    /// The old release starts beside a node of itself.
+    ScalesOut,
+    /// `Changed` is refused, and `accept_schema` for another name does not help.
+    Refused,
+    /// `Changed` starts with `accept_schema`.
+    Accepted,
+    /// An operator prepares the fix on the old release.
+    Prepares,
+    /// Another program starts with only `Separate`.
+    SecondProgram,
+    /// The store loses the records that akt 0.1 did not write.
+    Downgraded,
+}
+
+struct Deploys {
+    name: &'static str,
+    applies_to: fn(Thing) -> bool,
+    steps: &'static [Step],
+}
+
+/// A key and a field belong to a kind, so a program cannot have two of them side by side.
+fn has_own_name(thing: Thing) -> bool {
+    !matches!(thing, Thing::Key | Thing::Field)
+}
+
+/// A task's type must stay registered while a task is stored.
+fn can_be_removed(thing: Thing) -> bool {
+    has_own_name(thing) && thing != Thing::Task
+}
+
+const CHANGES: &[Deploys] = &[
+    Deploys {
+        name: "a change, its fix and a rollback",
+        applies_to: |_| true,
+        // A refused start must leave nothing that lets the next one pass.
+        steps: &[
+            Refused,
+            Refused,
+            Prepares,
+            Starts(&[Fixed]),
+            Starts(&[Fixed]),
+            Starts(&[Old]),
+        ],
+    },
+    Deploys {
+        name: "an accepted change, a restart and a rollback",
+        applies_to: |_| true,
+        steps: &[Accepted, Starts(&[Changed]), Starts(&[Old])],
+    },
+    Deploys {
+        name: "a change after a restart",
+        applies_to: |_| true,
+        steps: &[Starts(&[Old]), Refused],
+    },
+    Deploys {
+        name: "a scale-out",
+        applies_to: |_| true,
+        steps: &[ScalesOut],
+    },
+    Deploys {
+        name: "an addition, its rollback and its return",
+        applies_to: has_own_name,
+        steps: &[
+            Starts(&[Old, Separate]),
+            Starts(&[Old]),
+            Starts(&[Old, Separate]),
+        ],
+    },
+    Deploys {
+        name: "a replacement in two releases",
+        applies_to: can_be_removed,
+        steps: &[
+            Starts(&[Old, Separate]),
+            Starts(&[Separate]),
+            Starts(&[Old]),
+        ],
+    },
+    Deploys {
+        name: "a removal, a later addition and a rollback",
+        applies_to: can_be_removed,
+        steps: &[Starts(&[]), Starts(&[Separate]), Starts(&[Old])],
+    },
+    Deploys {
+        name: "a removal before the upgrade of akt, and an addition after it",
+        applies_to: can_be_removed,
+        steps: &[Starts(&[]), Downgraded, Starts(&[]), Starts(&[Separate])],
+    },
+    Deploys {
+        name: "a second program",
+        applies_to: can_be_removed,
+        steps: &[Starts(&[Old]), SecondProgram, Starts(&[Old]), SecondProgram],
+    },
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Backend {
+    Plain,
+    Encrypted,
+    OfEarlierRelease,
+}
+
+/// The store of one cell.
+struct World {
+    thing: Thing,
+    store: MemoryStore,
+    keys: Option<MemoryKeyStore>,
+    log: Log,
+    /// Each node starts an hour after the last, so that postponed tasks are due.
+    hours: u64,
+}
+
+impl World {
+    fn new(thing: Thing, backend: Backend) -> Self {
+        Self {
+            thing,
+            store: MemoryStore::new(),
+            keys: (backend == Backend::Encrypted).then(MemoryKeyStore::new),
+            log: Log::default(),
+            hours: 0,
+        }
+    }
+
+    fn program(&mut self, name: &str) -> NodeBuilder {
+        self.hours += 1;
+        self.log.add("deploy");
+        let now = SystemTime::UNIX_EPOCH + secs(3600 * self.hours);
+        let log = self.log.clone();
+        let node = akt_tests::nodes::alone(name)
+            .store(self.store.clone())
+            .system(|it| it.wall_clock_from(now).extension(log));
+        match self.keys.clone() {
+            Some(keys) => node.encryption(Encryption::new(MasterKey::new([1; 32]), keys)),
+            None => node,
+        }
+    }
+
+    fn release(&mut self, forms: &[Form]) -> NodeBuilder {
+        let node = things::unchanged(self.program("bank"));
+        self.thing.register(node, forms)
+    }
+
+    async fn deploy(&self, node: NodeBuilder, forms: &[Form]) -> Result<(), String> {
+        let node = start_node(node).await?;
+        let mut result = Ok(());
+        for form in forms {
+            result = result.and(self.thing.exercise(&node, *form).await);
+        }
+        node.shutdown().await;
+        result
+    }
+
+    async fn take(&mut self, step: Step) -> Result<(), String> {
+        match step {
+            Starts(forms) => {
+                let node = self.release(forms);
+                self.deploy(node, forms).await?;
+            }
+            ScalesOut => {
+                let first = start_node(self.release(&[Old])).await?;
+                let second = start_node(self.release(&[Old]).exclusive_store(false)).await?;
+                first.shutdown().await;
+                second.shutdown().await;
+            }
+            Refused => self.expect_refusal().await?,
+            Accepted => {
+                let node = self.release(&[Changed]);
+                let (_, name) = self.thing.refusal();
+                self.deploy(node.accept_schema(name), &[Changed]).await?;
+            }
+            Prepares => {
+                let node = start_node(self.release(&[Old])).await?;
+                self.thing.prepare_fix(&node).await;
+                node.shutdown().await;
+            }
+            SecondProgram => {
+                // A part's root has one name in all programs, so this one has a whole projection.
+                let thing = match self.thing {
+                    Thing::Part => Thing::Projection,
+                    thing => thing,
+                };
+                let node = thing.register(self.program("reports"), &[Separate]);
+                self.deploy(node, &[Separate]).await?;
+            }
+            Downgraded => {
+                for key in PROGRAM_RECORDS {
+                    overwrite(&self.store, EntityId::new("akt.schema", key), None).await;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn expect_refusal(&mut self) -> Result<(), String> {
+        let node = self.release(&[Changed]).accept_schema("bank.Another");
+        let mut results = vec![self.deploy(node, &[Changed]).await];
+        // A durable actor is not registered, so only its spawn can be refused.
+        if self.thing != Thing::Actor {
+            let checked = self.release(&[Changed]).check_schema().await;
+            results.push(checked.map(drop).map_err(|error| error.to_string()));
+        }
+        let (fix, name) = self.thing.refusal();
+        let setting = format!("AKT_ACCEPT_SCHEMA={name})");
+        for result in results {
+            match result {
+                Ok(()) => return Err("it was not refused".to_owned()),
+                Err(error) if !error.contains(fix) || !error.contains(&setting) => {
+                    return Err(error);
+                }
+                Err(_) => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+async fn start_node(node: NodeBuilder) -> Result<Node, String> {
+    node.start().await.map_err(|error| error.to_string())
+}
+
+async fn check_table(backend: Backend) {
+    let mut failures = Vec::new();
+    for change in CHANGES {
+        for thing in Thing::ALL.into_iter().filter(|it| (change.applies_to)(*it)) {
+            let mut steps = vec![Starts(&[First]), Starts(&[Old])];
+            steps.extend((backend == Backend::OfEarlierRelease).then_some(Downgraded));
+            steps.extend(change.steps);
+
+            let mut world = World::new(thing, backend);
+            for (index, step) in steps.into_iter().enumerate() {
+                if let Err(problem) = Box::pin(world.take(step)).await {
+                    let name = change.name;
+                    failures.push(format!(
+                        "{thing:?}, {name}, step {index} ({step:?}): {problem}"
+                    ));
+                    break;
+                }
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_thing_against_each_change() {
+    check_table(Backend::Plain).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_thing_against_each_change_with_encryption() {
+    check_table(Backend::Encrypted).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_thing_against_each_change_on_a_store_without_program_records() {
+    check_table(Backend::OfEarlierRelease).await;
+}

@@ -1,0 +1,89 @@
+//! The stored records that the check compares a release with.
+
+use akt::projection::Projection;
+
+use super::*;
+
+/// Replaces a record with its golden file. With `AKT_GOLDEN=write`, a missing file is written first.
+async fn load_golden(store: &MemoryStore, key: &'static str, file: &str) {
+    let record = EntityId::new("akt.schema", key);
+    let path = format!("compat/{file}");
+    let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
+    if may_write && !std::fs::exists(&path).unwrap() {
+        let row = store
+            .activate(vec![record.clone()])
+            .await
+            .unwrap()
+            .remove(0);
+        std::fs::write(&path, row.snapshot.state.unwrap()).unwrap();
+    }
+    overwrite(store, record, Some(std::fs::read(path).unwrap())).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn golden_file_loads() {
+    // Without its record, each of the last steps would have the opposite result.
+    for (thing, key, file, last) in [
+        (
+            Thing::Kind,
+            "akt.kinds",
+            "program-kinds-1.bin",
+            SecondProgram,
+        ),
+        (
+            Thing::Projection,
+            "akt.projections",
+            "program-projections-1.bin",
+            SecondProgram,
+        ),
+        (Thing::Key, "bank.Seat", "stored-key-shape-1.bin", Refused),
+    ] {
+        let mut world = World::new(thing, Backend::Plain);
+        world.take(Starts(&[First])).await.unwrap();
+        load_golden(&world.store, key, file).await;
+        world.take(last).await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn projection_that_is_started_on_a_running_node_is_checked_too() {
+    let mut world = World::new(Thing::Projection, Backend::Plain);
+    let mut deploy = async |projections: Vec<Projection<u64, u64>>| {
+        let node = start_node(world.release(&[])).await?;
+        let mut result = Ok(());
+        for projection in projections {
+            let started = projection.start(node.cluster()).await;
+            result = result.and(started.map(drop).map_err(|error| error.to_string()));
+        }
+        if result.is_ok() {
+            result = Thing::Projection.exercise(&node, Old).await;
+        }
+        node.shutdown().await;
+        result
+    };
+    let mails = || things::projection("mails", "mail");
+    let receipts = || things::projection("receipts", "mail");
+
+    deploy(vec![mails()]).await.unwrap();
+    let error = deploy(vec![receipts()]).await.unwrap_err();
+    assert!(error.contains(r#".renamed_from("mails")"#), "{error}");
+    deploy(vec![receipts().renamed_from("mails")])
+        .await
+        .unwrap();
+    deploy(vec![mails(), things::projection("totals", "total")])
+        .await
+        .unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn command_reaches_a_renamed_projection_whose_former_name_is_reused() {
+    let mut world = World::new(Thing::Projection, Backend::Plain);
+    let node = world
+        .release(&[Fixed])
+        .projection(things::projection("mails", "letter").renamed_from("letters"));
+    let node = start_node(node).await.unwrap();
+    Thing::Projection.exercise(&node, Fixed).await.unwrap();
+    node.projection("receipts").force_rebuild().await.unwrap();
+    pass(10).await;
+    assert_eq!((world.log.count("mail"), world.log.count("letter")), (2, 1));
+}

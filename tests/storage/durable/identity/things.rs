@@ -1,0 +1,394 @@
+//! Each stored thing, as several releases declare it.
+
+use akt::grain::{Finished, Task, TaskContext};
+use akt::node::NodeBuilder;
+use akt::projection::{Event, Feed, Projection};
+use akt::saga::{Saga, SagaCtx};
+
+use crate::durable::fixtures::*;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Thing {
+    Kind,
+    /// The package in a kind's name.
+    Package,
+    Saga,
+    Actor,
+    Task,
+    Projection,
+    Part,
+    /// The fields of a kind's key.
+    Key,
+    /// A field that another one replaces.
+    Field,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Form {
+    /// It has stored the data.
+    First,
+    /// It is running when the change is deployed. Only a field differs from `First`.
+    Old,
+    /// It would not find the data.
+    Changed,
+    /// It has the change, and the fix that the refusal names.
+    Fixed,
+    /// Another thing, which looks like `Changed`.
+    Separate,
+}
+
+macro_rules! counter {
+    ($name:ident, $attribute:meta, $field:ident $(, $($others:tt)*)?) => {
+        #[$attribute]
+        #[derive(Default)]
+        struct $name {
+            $field: u64,
+            $($($others)*)?
+        }
+
+        #[handlers]
+        impl $name {
+            #[handler]
+            pub fn add(&mut self, amount: u64) -> u64 {
+                self.$field += amount;
+                self.$field
+            }
+        }
+    };
+}
+
+counter!(
+    Purse,
+    grain(key = u64, name = "bank.Purse", durable),
+    balance
+);
+counter!(Wallet, grain(key = u64, name = "bank.Wallet", durable), balance, note: Option<String>);
+counter!(FixedWallet, grain(key = u64, name = "bank.Purse", durable), balance, note: Option<String>);
+counter!(
+    MovedPurse,
+    grain(key = u64, name = "ledger.Purse", durable),
+    cents
+);
+
+counter!(Till, actor(name = "bank.Till", durable), balance);
+counter!(Drawer, actor(name = "bank.Drawer", durable), balance);
+counter!(FixedDrawer, actor(name = "bank.Till", durable), balance);
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]
+struct ByTenant {
+    tenant: u64,
+    user: u64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]
+struct ByUser {
+    user: u64,
+    tenant: u64,
+}
+
+/// The fields have other names, but stay in their places.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]
+struct ByCompany {
+    company: u64,
+    user: u64,
+}
+
+counter!(
+    Seat,
+    grain(key = ByTenant, name = "bank.Seat", durable),
+    logins
+);
+counter!(
+    SwappedSeat,
+    grain(key = ByUser, name = "bank.Seat", durable),
+    logins
+);
+counter!(
+    FixedSeat,
+    grain(key = ByCompany, name = "bank.Seat", durable),
+    logins
+);
+
+counter!(Euros, grain(key = u64, name = "bank.Price", durable), euros);
+counter!(Both, grain(key = u64, name = "bank.Price", durable), euros, cents: Option<u64>);
+
+#[grain(key = u64, name = "bank.Price", durable(drop_fields("euros")))]
+#[derive(Default)]
+struct Cents {
+    cents: Option<u64>,
+}
+
+#[handlers]
+impl Cents {}
+
+macro_rules! saga {
+    ($name:ident, $stored:literal) => {
+        #[message]
+        struct $name {
+            amount: u64,
+        }
+
+        impl Saga for $name {
+            const NAME: &'static str = $stored;
+            type Output = u64;
+            type Error = String;
+
+            async fn run(self, _: &mut SagaCtx) -> Result<u64, String> {
+                Ok(self.amount)
+            }
+        }
+    };
+}
+
+saga!(Transfer, "bank.Transfer");
+saga!(Payment, "bank.Payment");
+saga!(FixedPayment, "bank.Transfer");
+
+/// Every release hosts it, so it is the feed of the projections and the owner of the tasks.
+#[grain(key = u64, name = "bank.Orders", durable(events = u64))]
+#[derive(Default)]
+struct Orders(u64);
+
+#[handlers]
+impl Orders {
+    #[handler]
+    pub fn place(&self, ctx: &mut Ctx<Self>) -> u64 {
+        ctx.emit(self.0 + 1);
+        self.0 + 1
+    }
+
+    #[handler]
+    pub fn export(&self, ctx: &mut Ctx<Self>) {
+        ctx.start_task("export", Export);
+    }
+
+    #[on(event)]
+    fn apply(&mut self, count: u64) {
+        self.0 = count;
+    }
+}
+
+macro_rules! task {
+    ($name:ident, $stored:literal, $aliases:expr) => {
+        #[message]
+        struct $name;
+
+        impl Task for $name {
+            type Owner = Orders;
+            const NAME: &'static str = $stored;
+            const ALIASES: &'static [&'static str] = $aliases;
+
+            async fn run(self, task: TaskContext<Self>) -> Finished<Self> {
+                log(&task.system()).add("attempt");
+                std::future::pending().await
+            }
+        }
+    };
+}
+
+task!(Export, "Export", &[]);
+task!(Upload, "Upload", &[]);
+task!(FixedUpload, "Upload", &["Export"]);
+
+fn log(system: &ActorSystem) -> Log {
+    Log::clone(&system.extension::<Log>().unwrap())
+}
+
+fn orders() -> Feed<u64, u64> {
+    Feed::events::<Orders>()
+}
+
+type Handled = std::future::Ready<Result<(), akt::projection::BoxError>>;
+
+/// Returns a handler that logs `effect` for each event.
+fn logging(effect: &'static str) -> impl Fn(Event<u64, u64>, ActorSystem) -> Handled {
+    move |_, system| {
+        log(&system).add(effect);
+        std::future::ready(Ok(()))
+    }
+}
+
+pub fn projection(name: &'static str, effect: &'static str) -> Projection<u64, u64> {
+    Projection::new(name, orders(), logging(effect))
+}
+
+/// Adds what stays the same in all releases of the program.
+pub fn unchanged(node: NodeBuilder) -> NodeBuilder {
+    node.grain::<Orders>()
+        .projection(projection("audit", "audit"))
+}
+
+impl Thing {
+    pub const ALL: [Self; 9] = [
+        Self::Kind,
+        Self::Package,
+        Self::Saga,
+        Self::Actor,
+        Self::Task,
+        Self::Projection,
+        Self::Part,
+        Self::Key,
+        Self::Field,
+    ];
+
+    /// Returns what the refusal must say, and the name that `accept_schema` needs.
+    pub fn refusal(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Kind => (r#"keep the name "bank.Purse""#, "bank.Wallet"),
+            Self::Package => (r#"keep the name "bank.Purse""#, "ledger.Purse"),
+            Self::Saga => (r#"keep the name "bank.Transfer""#, "bank.Payment"),
+            Self::Actor => (r#"keep the name "bank.Till""#, "bank.Drawer"),
+            Self::Task => ("`Export` is not registered", "bank.Orders"),
+            Self::Projection => (r#"add `.renamed_from("mails")`"#, "receipts"),
+            Self::Part => (
+                r#"`.renamed_from("mails")` after the part"#,
+                "shop/receipts",
+            ),
+            Self::Key => ("has moved within the key", "bank.Seat"),
+            Self::Field => ("run `akt data migrate`", "bank.Price"),
+        }
+    }
+
+    pub fn register(self, mut node: NodeBuilder, forms: &[Form]) -> NodeBuilder {
+        let mut root = projection("shop", "shop");
+        for form in forms {
+            let is_old = matches!(form, Form::First | Form::Old);
+            node = match (self, form) {
+                (Self::Kind | Self::Package, _) if is_old => node.grain::<Purse>(),
+                (Self::Kind | Self::Package, Form::Fixed) => node.grain::<FixedWallet>(),
+                (Self::Kind, _) => node.grain::<Wallet>(),
+                (Self::Package, _) => node.grain::<MovedPurse>(),
+                (Self::Saga, _) if is_old => node.saga::<Transfer>(),
+                (Self::Saga, Form::Fixed) => node.saga::<FixedPayment>(),
+                (Self::Saga, _) => node.saga::<Payment>(),
+                (Self::Actor, _) => node,
+                (Self::Task, _) if is_old => node.task::<Export>(),
+                (Self::Task, Form::Fixed) => node.task::<FixedUpload>(),
+                (Self::Task, _) => node.task::<Upload>(),
+                (Self::Projection, _) if is_old => node.projection(projection("mails", "mail")),
+                (Self::Projection, Form::Fixed) => {
+                    node.projection(projection("receipts", "mail").renamed_from("mails"))
+                }
+                (Self::Projection, _) => node.projection(projection("receipts", "receipt")),
+                (Self::Part, _) => {
+                    root = match form {
+                        Form::First | Form::Old => root.and("mails", orders(), logging("mail")),
+                        Form::Fixed => root
+                            .and("receipts", orders(), logging("mail"))
+                            .renamed_from("mails"),
+                        _ => root.and("receipts", orders(), logging("receipt")),
+                    };
+                    node
+                }
+                (Self::Key, _) if is_old => node.grain::<Seat>(),
+                (Self::Key, Form::Fixed) => node.grain::<FixedSeat>(),
+                (Self::Key, _) => node.grain::<SwappedSeat>(),
+                (Self::Field, Form::First) => node.grain::<Euros>(),
+                (Self::Field, Form::Old) => node.grain::<Both>(),
+                (Self::Field, _) => node.grain::<Cents>(),
+            };
+        }
+        if self == Self::Part {
+            node = node.projection(root);
+        }
+        node
+    }
+
+    /// Stores the data in the first release. In a later one, checks that the data is there, or that
+    /// the changed thing can be used. Returns the refusal of a durable actor.
+    pub async fn exercise(self, node: &Node, form: Form) -> Result<(), String> {
+        let amount = if form == Form::First { 100 } else { 0 };
+        let balance = match (self, form) {
+            (Self::Actor, _) => return exercise_actor(node, form, amount).await,
+            (_, Form::Changed | Form::Separate) | (Self::Field, Form::Fixed) => return Ok(()),
+            (Self::Kind | Self::Package, Form::Fixed) => node.grain::<FixedWallet>(1).add(0).await,
+            (Self::Kind | Self::Package, _) => node.grain::<Purse>(1).add(amount).await,
+            (Self::Key, Form::Fixed) => {
+                let key = ByCompany {
+                    company: 1,
+                    user: 2,
+                };
+                node.grain::<FixedSeat>(key).add(0).await
+            }
+            (Self::Key, _) => {
+                let key = ByTenant { tenant: 1, user: 2 };
+                node.grain::<Seat>(key).add(amount).await
+            }
+            (Self::Field, Form::First) => {
+                // This grain stays idle from here on.
+                node.grain::<Euros>(2).add(amount).await.unwrap();
+                node.grain::<Euros>(1).add(amount).await
+            }
+            (Self::Field, _) => node.grain::<Both>(1).add(0).await,
+            (Self::Saga, _) => Ok(saga_result(node, form, amount).await),
+            (Self::Task, _) => return exercise_task(node, form).await,
+            (Self::Projection | Self::Part, _) => return exercise_projection(node).await,
+        };
+        expect("the value", balance.map_err(|it| it.to_string())?, 100)
+    }
+
+    /// Does what the refusal tells an operator to do on the old release.
+    pub async fn prepare_fix(self, node: &Node) {
+        if self == Self::Field {
+            assert_eq!(node.stored::<Both>().migrate().await.unwrap(), 2);
+        }
+    }
+}
+
+fn expect(what: &str, found: u64, expected: u64) -> Result<(), String> {
+    if found != expected {
+        return Err(format!("{what} is {found} instead of {expected}"));
+    }
+    Ok(())
+}
+
+async fn exercise_actor(node: &Node, form: Form, amount: u64) -> Result<(), String> {
+    macro_rules! add {
+        ($actor:ident, $path:literal, $amount:expr) => {{
+            let actor = node.system().spawn($actor::default()).name($path).await;
+            let actor = actor.map_err(|error| error.to_string())?;
+            actor.add($amount).await.unwrap()
+        }};
+    }
+    let balance = match form {
+        Form::First | Form::Old => add!(Till, "first", amount),
+        Form::Fixed => add!(FixedDrawer, "first", 0),
+        Form::Changed => add!(Drawer, "first", 1),
+        Form::Separate => add!(Drawer, "second", 1),
+    };
+    if matches!(form, Form::Changed | Form::Separate) {
+        return Ok(());
+    }
+    expect("the balance", balance, 100)
+}
+
+async fn saga_result(node: &Node, form: Form, amount: u64) -> u64 {
+    // A saga that exists ignores the new input.
+    if form == Form::Fixed {
+        let saga = node.saga::<FixedPayment>("a");
+        saga.start(FixedPayment { amount }).await.unwrap();
+        return saga.result().await.unwrap();
+    }
+    let saga = node.saga::<Transfer>("a");
+    saga.start(Transfer { amount }).await.unwrap();
+    saga.result().await.unwrap()
+}
+
+async fn exercise_task(node: &Node, form: Form) -> Result<(), String> {
+    let log = log(node.system());
+    if form == Form::First {
+        node.grain::<Orders>(1).export().await.unwrap();
+    }
+    pass(120).await;
+    let lines = log.all();
+    let latest = lines.rsplit(|line| line == "deploy").next().unwrap();
+    let attempts = latest.iter().filter(|line| *line == "attempt").count();
+    expect("the number of attempts", attempts as u64, 1)
+}
+
+async fn exercise_projection(node: &Node) -> Result<(), String> {
+    let orders = node.grain::<Orders>(1).place().await.unwrap();
+    pass(10).await;
+    let mails = log(node.system()).count("mail");
+    expect("the number of mails", mails as u64, orders)
+}
