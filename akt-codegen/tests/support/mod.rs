@@ -344,6 +344,7 @@ const HELPERS: &[&str] = &[
     "redcat",
     "rename_from",
     "rkyv",
+    "traced",
     "transient",
     "index",
 ];

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, RefUnwindSafe, catch_unwind};
 
 use akt::admin::Admin;
 use akt::grain::live::Broadcast;
@@ -55,7 +55,7 @@ const RESPONSES: &[Exit] = &[
 const OPERATORS: &[Exit] = &[Exit::Span, Exit::Log, Exit::Admin];
 
 #[message]
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Skipped {
     name: String,
     #[serde(skip_serializing)]
@@ -107,7 +107,7 @@ fn redacted<T>(data: T) -> Redacted<T> {
 pub struct Session(#[redact] String);
 
 #[message]
-#[derive(Debug, Serialize)]
+#[derive(Debug, Serialize, Deserialize)]
 pub enum RowError {
     Empty,
     #[message(status = 500)]
@@ -121,6 +121,9 @@ fn internal() -> RowError {
 #[message]
 #[derive(Debug)]
 pub struct Caused(io::Error);
+
+/// Without this, a handler that replies with a cause would not even compile.
+impl RefUnwindSafe for Caused {}
 
 fn caused() -> Caused {
     Caused(io::Error::other(SECRET))
@@ -149,32 +152,32 @@ macro_rules! cells {
             use super::*;
 
             /// The alias keeps the type's arguments from the handlers' macro.
-            type Value = $type;
+            type Kept = $type;
 
-            impl Broadcast for Value {
+            impl Broadcast for Kept {
                 const NAME: &'static str = "kept";
             }
 
-            #[grain(key = u8, name = "Safe", durable(events = Value))]
+            #[grain(key = u8, name = "Safe", durable(events = Kept))]
             #[derive(Default)]
             struct Safe {
-                kept: Option<Value>,
+                kept: Option<Kept>,
             }
 
             #[handlers]
             impl Safe {
                 #[handler(http(watch))]
-                pub fn read(&self) -> Value {
+                pub fn read(&self) -> Kept {
                     $value
                 }
 
                 #[handler(http(get))]
-                pub fn fail(&self) -> Result<(), Value> {
+                pub fn fail(&self) -> Result<(), Kept> {
                     Err($value)
                 }
 
                 #[handler(http(get))]
-                pub fn values(&self) -> Streaming<Value> {
+                pub fn values(&self) -> Streaming<Kept> {
                     let (sender, stream) = Streaming::channel(1);
                     assert!(sender.try_send($value).is_ok());
                     sender.finish();
@@ -182,7 +185,7 @@ macro_rules! cells {
                 }
 
                 #[handler]
-                pub fn keep(&self, #[traced] value: Value, ctx: &mut Ctx<Self>) {
+                pub fn keep(&self, #[traced] value: Kept, ctx: &mut Ctx<Self>) {
                     tracing::info!("kept");
                     assert!(ctx.broadcast(&value).is_ok());
                     ctx.emit(value);
@@ -196,7 +199,7 @@ macro_rules! cells {
                 }
 
                 #[on(event)]
-                fn apply(&mut self, value: Value) {
+                fn apply(&mut self, value: Kept) {
                     self.kept = Some(value);
                 }
             }
@@ -206,10 +209,10 @@ macro_rules! cells {
 
             impl Saga for Errand {
                 const NAME: &'static str = "Errand";
-                type Output = Value;
+                type Output = Kept;
                 type Error = String;
 
-                async fn run(self, _: &mut SagaCtx) -> Result<Value, String> {
+                async fn run(self, _: &mut SagaCtx) -> Result<Kept, String> {
                     Ok($value)
                 }
             }
@@ -220,8 +223,8 @@ macro_rules! cells {
                 let api = |system: &ActorSystem| {
                     let api = Api::new(system).grain::<Safe>().saga::<Errand>();
                     api.websocket()
-                        .broadcasts::<Safe, Value>()
-                        .public_route("/route", get(async || Json::<Value>($value)))
+                        .broadcasts::<Safe, Kept>()
+                        .public_route("/route", get(async || Json::<Kept>($value)))
                         .public_route("/error", get(async || Problem::from_error($value)))
                 };
                 let keep = async |system: &ActorSystem| {
@@ -433,7 +436,7 @@ impl Desk {
     }
 
     #[on(event)]
-    fn apply(&mut self, _: Invited) {
+    fn apply(&mut self, _invited: Invited) {
         self.invited += 1;
     }
 }
