@@ -50,8 +50,12 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
         return verbatim(diagnostics, item);
     };
     let archivable = validate::message::message(&model, &mut diagnostics);
-    validate::input::serde_is_not_bypassed(&model, &item, &mut diagnostics);
+    validate::input::serde_is_not_bypassed(&model, &mut diagnostics);
     let errors = diagnostics.finish();
+    let mut if_derived = Diagnostics::new();
+    validate::input::with_derive_above(&model, &mut if_derived);
+    let if_derived = if_derived.finish();
+    let if_derived = if_derived.map(|it| expand::message::serde::if_derived_above(&model, &it));
     item = expand::message::aliases::item(item, &model);
     let serde_impls = (errors.is_none())
         .then(|| expand::message::checks::wrap_serde_impls(&mut item, &model))
@@ -70,7 +74,7 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     // A non-`Send` field is already reported. Skip the impls, which would report it again.
     let impls = (archivable || validate::message::moves(&model))
         .then(|| expand::message::impls(&model, errors.is_none(), debug.is_some()));
-    quote!(#item #errors #impls #serde_impls #debug)
+    quote!(#item #errors #if_derived #impls #serde_impls #debug)
 }
 
 /// Expands `#[actor]` on a struct or an enum.

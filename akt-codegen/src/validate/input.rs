@@ -1,12 +1,8 @@
 //! Refuses the declarations that would apply to a value on one path, and not on another.
 
-use proc_macro2::TokenStream;
-use quote::ToTokens;
-use syn::DeriveInput;
-
 use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::message::{Field, FieldDefault, Message, Shape};
-use crate::syntax::mentions;
+use crate::model::serde::{DERIVES_DESERIALIZE, PRESUMED};
 
 /// The usual ways to write the value that `Default` gives.
 const EMPTY_VALUES: [&str; 6] = ["0", "0.0", "false", "\"\"", "None", "vec![]"];
@@ -59,11 +55,7 @@ fn is_empty_value(value: &str) -> bool {
     EMPTY_VALUES.contains(&value.as_str()) || EMPTY_ENDINGS.iter().any(|end| value.ends_with(end))
 }
 
-pub(crate) fn serde_is_not_bypassed(
-    model: &Message,
-    item: &TokenStream,
-    diagnostics: &mut Diagnostics,
-) {
+pub(crate) fn serde_is_not_bypassed(model: &Message, diagnostics: &mut Diagnostics) {
     let ident = &model.ident;
     if let Some(conversion) = &model.conversion
         && conversion.can_fail
@@ -77,7 +69,13 @@ pub(crate) fn serde_is_not_bypassed(
             "convert from an owned type, or state the rule with `#[message(check = …)]`",
         );
     }
-    if has_hidden_derive(model, item) && has_unaliased_rename(model) {
+}
+
+/// Reports what is wrong if one of serde's derives stands above `#[message]`, where the macro cannot see it.
+pub(crate) fn with_derive_above(model: &Message, diagnostics: &mut Diagnostics) {
+    let ident = &model.ident;
+    let derive = model.serde_option(DERIVES_DESERIALIZE);
+    if derive.is_none_or(|derive| derive.value == PRESUMED) && has_unaliased_rename(model) {
         diagnostics.report(
             &Code::SERDE_BYPASSED,
             ident,
@@ -85,18 +83,7 @@ pub(crate) fn serde_is_not_bypassed(
             "move `#[message]` above the derives",
         );
     }
-}
-
-/// A derive above `#[message]` is not visible, but a `#[serde]` attribute does not compile without one.
-fn has_hidden_derive(model: &Message, item: &TokenStream) -> bool {
-    let Ok(input) = syn::parse2::<DeriveInput>(item.clone()) else {
-        return false;
-    };
-    let is_visible = input.attrs.iter().any(|attribute| {
-        let tokens = attribute.meta.to_token_stream();
-        mentions(&tokens, &|it| it == "Serialize" || it == "Deserialize")
-    });
-    !is_visible && model.serde.iter().any(|it| !it.key.starts_with("akt."))
+    super::serde::skips_with_derive_above(model, diagnostics);
 }
 
 fn has_unaliased_rename(model: &Message) -> bool {

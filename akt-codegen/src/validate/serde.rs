@@ -72,15 +72,30 @@ fn serde_skips_the_same(
                 && !declares(skip)
         };
         if DIRECTIONS.iter().any(is_carried) {
-            diagnostics.report(
-                &Code::CODEC_EVOLVES,
-                &field.ty,
-                format!(
-                    "serde converts the field `{}`, but `codec = skip` drops its value",
-                    field.name
-                ),
-                "add `#[serde(skip)]`, or remove `codec = skip` if requests or replies carry the field",
-            );
+            report_dropped(field, diagnostics);
         }
     }
+}
+
+/// A type with a `#[serde]` attribute is presumed to have the derives, so it has been checked already.
+pub(super) fn skips_with_derive_above(model: &Message, diagnostics: &mut Diagnostics) {
+    let known = [DERIVES_SERIALIZE, DERIVES_DESERIALIZE, OPT_OUT];
+    if model.codec.is_some() || known.iter().any(|key| model.serde_option(key).is_some()) {
+        return;
+    }
+    for field in model.fields().into_iter().filter(|field| field.is_skipped) {
+        report_dropped(field, diagnostics);
+    }
+}
+
+fn report_dropped(field: &Field, diagnostics: &mut Diagnostics) {
+    diagnostics.report(
+        &Code::CODEC_EVOLVES,
+        &field.ty,
+        format!(
+            "serde converts the field `{}`, but `codec = skip` drops its value",
+            field.name
+        ),
+        "add `#[serde(skip)]`, or remove `codec = skip` if requests or replies carry the field",
+    );
 }

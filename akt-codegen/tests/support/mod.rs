@@ -200,6 +200,8 @@ pub(crate) fn errors(output: &TokenStream) -> Vec<Error> {
                 });
                 is_conditional = false;
             }
+            // Only rustc knows whether a derive stands above the macro, so `ui-tests` covers these errors.
+            TokenTree::Group(group) if group.to_string() == "[serde]" => break,
             TokenTree::Group(group) => {
                 is_conditional = group.delimiter() == Delimiter::Bracket;
                 errors.extend(self::errors(&group.stream()));

@@ -1,7 +1,7 @@
-//! The serde bounds of a generic message.
+//! The serde bounds of a generic message, and the detection of serde's derives above `#[message]`.
 
 use proc_macro2::{Ident, TokenStream};
-use quote::ToTokens;
+use quote::{ToTokens, quote};
 use syn::{
     Attribute, Data, DeriveInput, Field, Path, Type, TypeParam, WherePredicate, parse_quote,
 };
@@ -48,6 +48,23 @@ pub(super) fn bounds(model: &Message) -> Vec<WherePredicate> {
         bounds.push(parse_quote!(#ident #arguments: #serde::de::DeserializeOwned));
     }
     bounds
+}
+
+/// Returns `items` in a form that is compiled only if one of serde's derives stands above `#[message]`.
+///
+/// Such a derive makes `#[serde]` an inert attribute in the macro's whole output, where it takes precedence
+/// over an import. Otherwise the name resolves to the import, which removes its item.
+pub(crate) fn if_derived_above(model: &Message, items: &TokenStream) -> TokenStream {
+    let akt = &model.akt;
+    let conditions = &model.forwarded.conditions;
+    quote! {
+        #conditions
+        const _: () = {
+            use #akt::for_derives as serde;
+            #[serde]
+            const _: () = { #items };
+        };
+    }
 }
 
 /// Allows `T: DeserializeOwned` on a message that derives `Deserialize`.

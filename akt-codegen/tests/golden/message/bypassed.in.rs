@@ -13,10 +13,3 @@ pub struct Trial {
 #[derive(Deserialize)]
 #[serde(try_from = "&str")]
 pub struct Code(u16);
-
-#[message]
-#[serde(rename_all = "camelCase")]
-pub struct Profile {
-    #[rename_from = "nickname"]
-    display_name: Option<String>,
-}

@@ -40,6 +40,25 @@ enum Category {
     Manual,
 }
 
+/// A derive above `#[message]` would be refused, but an impl that is written by hand chooses its own names.
+#[derive(Debug, PartialEq)]
+#[message]
+enum Unit {
+    #[rename_from = "Kilo"]
+    Kilogram,
+}
+
+impl<'de> Deserialize<'de> for Unit {
+    fn deserialize<D: serde::Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        String::deserialize(input).map(|_| Self::Kilogram)
+    }
+}
+
+#[test]
+fn type_with_its_own_impl_can_have_former_names() {
+    assert_eq!(Unit::deserialize(json!("kg")).unwrap(), Unit::Kilogram);
+}
+
 #[grain(key = u64, name = "Catalog")]
 #[derive(Default)]
 struct Catalog;
