@@ -56,13 +56,21 @@ pub(crate) fn matched_name(parameter: &Parameter) -> String {
     name.trim_start_matches('_').to_owned()
 }
 
+/// Returns the current and former names of an argument.
+fn matched_names(parameter: &Parameter) -> Vec<String> {
+    let earlier = parameter.earlier.iter().map(LitStr::value);
+    let earlier = earlier.map(|name| name.trim_start_matches('_').to_owned());
+    earlier.chain([matched_name(parameter)]).collect()
+}
+
 /// Returns the position in `handler` of each argument of the protocol's `method`: by name if all names
-/// agree, and otherwise in order.
+/// agree, and otherwise in order. A former name counts, as it does on the wire.
 pub(crate) fn argument_positions(method: &Handler, handler: &Handler) -> Vec<usize> {
-    let taken: Vec<String> = handler.method.sent().map(matched_name).collect();
+    let taken: Vec<Vec<String>> = handler.method.sent().map(matched_names).collect();
     let mut positions = Vec::new();
-    for name in method.method.sent().map(matched_name) {
-        match taken.iter().position(|other| *other == name) {
+    for names in method.method.sent().map(matched_names) {
+        let shares_name = |others: &Vec<String>| others.iter().any(|it| names.contains(it));
+        match taken.iter().position(shares_name) {
             Some(position) if !positions.contains(&position) => positions.push(position),
             _ => return (0..taken.len()).collect(),
         }

@@ -200,6 +200,7 @@ enum Fragile {
 trait Splitter {
     fn split(&self, net: u32, tax: u8) -> String;
     fn join(&self, net: u32, tax: u32) -> String;
+    fn add(&self, net: u32, tax: u32) -> String;
 }
 
 #[grain(key = u8, name = "Shelf", durable)]
@@ -238,6 +239,11 @@ impl Shelf {
     #[handler]
     pub fn split(&self, tax: u8, net: u32) -> String {
         format!("net {net}, tax {tax}")
+    }
+
+    #[handler]
+    pub fn add(&self, #[rename_from = "tax"] vat: u32, #[rename_from = "net"] base: u32) -> String {
+        format!("net {base}, tax {vat}")
     }
 
     /// Other names are matched by position.
@@ -461,14 +467,12 @@ fn protocol_binds_arguments_by_name() {
     let cluster = Cluster::start();
     for node in [&cluster.host, &cluster.other] {
         let splitter = node.grain_as::<dyn Splitter>(1);
-        assert_eq!(
-            cluster.wait(splitter.split(100, 19)).unwrap(),
-            "net 100, tax 19"
-        );
-        assert_eq!(
-            cluster.wait(splitter.join(100, 19)).unwrap(),
-            "net 100, tax 19"
-        );
+        let replies = [
+            cluster.wait(splitter.split(100, 19)),
+            cluster.wait(splitter.join(100, 19)),
+            cluster.wait(splitter.add(100, 19)),
+        ];
+        assert_eq!(replies.map(Result::unwrap), ["net 100, tax 19"; 3]);
     }
 }
 
