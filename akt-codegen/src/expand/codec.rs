@@ -30,10 +30,12 @@ pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
     let ty = &codec.ty;
     // `skip` declares that a field is no part of the value.
     let skips = model.serde.iter().any(|option| option.key == "skip");
-    let codec = if codec.is_exact && !skips && model.generics.params.is_empty() {
-        quote!(#akt::Probed<#ty, { #akt::probe!(HAS_EQ, #ident) }, false>)
-    } else {
+    let codec = if !codec.is_exact || !model.generics.params.is_empty() {
         ty.clone()
+    } else if skips {
+        quote!(#akt::Probed<#ty, false, true>)
+    } else {
+        quote!(#akt::Probed<#ty, { #akt::probe!(HAS_EQ, #ident) }, true>)
     };
     traits(&Coded {
         akt: &model.akt,

@@ -20,7 +20,7 @@ use crate::schema::{AddToLock, Contracts};
 use crate::supervision::{Directive, ErasedFailure, Failure, Restart};
 use crate::system::ActorSystem;
 use crate::wire::{
-    AlignedBuffer, CodecError, EncodeError, KeyBytes, KeyError, KeyField, Wire, WireType,
+    AlignedBuffer, CodecError, EncodeError, KeyBytes, KeyError, KeyField, ReadBack, Wire, WireType,
 };
 
 /// Creates a grain from its key.
@@ -123,6 +123,8 @@ impl Migration {
     ) -> Result<(), EncodeError> {
         for field in &self.0 {
             let mut value = AlignedBuffer::new();
+            // The grain leaves anyway, so refusing one field would only lose the others too.
+            value.read_back = ReadBack::Unchecked;
             (field.save)(grain, &mut value)?;
             let length = u32::try_from(value.len()).unwrap_or(u32::MAX);
             out.extend_from_slice(&length.to_le_bytes());
@@ -483,7 +485,7 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// `state` selects a field of any message type. It is serialized after the stop hook, and
     /// restored on the new owner between the factory and the start hook. It can evolve like a
-    /// message.
+    /// message. A part with a codec keeps only the fields that the codec writes.
     ///
     /// Call this once for each field. Releases match the fields by their order, so add a new one last.
     ///

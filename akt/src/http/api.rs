@@ -99,8 +99,9 @@ impl Api {
                 kind.aliases.insert(alias, method.method.name);
             }
             if method.is_watchable {
-                kind.views
-                    .insert(method.method.name.into(), View::new::<G>(&method));
+                let view = View::new::<G>(&mut self, &method);
+                let views = &mut self.grain_kind::<G>().views;
+                views.insert(method.method.name.into(), view);
             }
         }
         self

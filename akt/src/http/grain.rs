@@ -29,7 +29,7 @@ use crate::persistence::format::{Envelope, named_call};
 use crate::persistence::key_alias;
 use crate::system::ActorSystem;
 use crate::wire::json::{Field, Fields};
-use crate::wire::{AlignedBuffer, Encoding, GrainKey, Method};
+use crate::wire::{AlignedBuffer, Encoding, GrainKey, Method, ReadBack};
 
 pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operation {
     let method = handler.method;
@@ -92,7 +92,7 @@ fn log_failure<G: Grain>(cause: &Cause, system: &ActorSystem, key: &str, method:
     });
 }
 
-fn arguments(api: &mut Api, handler: &HttpMethod) -> Fields {
+pub(super) fn arguments(api: &mut Api, handler: &HttpMethod) -> Fields {
     let fields = handler.arguments.iter().map(|argument| {
         let mut field = Field::new(argument.names, api.shape(argument.ty));
         field.accepts = argument.accepts;
@@ -126,16 +126,16 @@ fn send<G: Grain>(
 ) -> Result<oneshot::Receiver<Outcome>, Problem> {
     let (sink, outcome) = reply_channel(read);
     // Decoding here refuses bad input before any activation, with or without a key.
-    let input = invocation.input.clone();
+    let input = &invocation.input;
     let message = match &invocation.idempotency_key {
-        None if coded.is_empty() => decode::<G>(method, input, sink)?,
+        None if coded.is_empty() => decode::<G>(method, input.clone(), sink)?,
         // A decoded message would be encoded again for another node.
         None => {
-            let arguments = coded.restore(encode_arguments::<G>(method, input.clone())?, &input);
+            let arguments = encode_arguments::<G>(method, coded, input)?;
             serialized::<G>(named_call(method.id, arguments, sink), invocation)
         }
         Some(key) => {
-            let arguments = coded.restore(encode_arguments::<G>(method, input.clone())?, &input);
+            let arguments = encode_arguments::<G>(method, coded, input)?;
             let envelope = Envelope::Keyed {
                 method: method.id,
                 key: key.text.clone().into(),
@@ -149,11 +149,19 @@ fn send<G: Grain>(
 }
 
 /// Encodes parsed arguments as a typed call does, which also records the ones that are set.
-pub(super) fn encode_arguments<G: Grain>(method: &Method, input: Bytes) -> Result<Bytes, Problem> {
+pub(super) fn encode_arguments<G: Grain>(
+    method: &Method,
+    coded: &CodedArguments,
+    input: &Bytes,
+) -> Result<Bytes, Problem> {
     let mut loopback = Loopback::new(Encoding::Named);
-    let encoded = decode::<G>(method, input, None)?.encode(&mut loopback);
+    if !coded.is_empty() {
+        // What the JSON codec writes here is replaced by the request's own JSON.
+        loopback = loopback.with_read_back(ReadBack::Unchecked);
+    }
+    let encoded = decode::<G>(method, input.clone(), None)?.encode(&mut loopback);
     encoded.map_err(|unsent| AskFault::from(unsent.fault))?;
-    Ok(loopback.into_call().body.clone())
+    Ok(coded.restore(loopback.into_call().body.clone(), input))
 }
 
 fn decode<G: Grain>(
@@ -213,7 +221,7 @@ async fn wait(sent: Result<oneshot::Receiver<Outcome>, Problem>, timeout: Durati
 /// The loopback transport passes a stream in the reply by reference, so it needs no remoting.
 fn reply_channel(read: ReadReply) -> (Option<Box<dyn ReplySink>>, oneshot::Receiver<Outcome>) {
     let (sender, outcome) = oneshot::channel();
-    let mut loopback = Loopback::new(Encoding::Named);
+    let mut loopback = Loopback::new(Encoding::Named).with_read_back(ReadBack::WrittenFields);
     loopback.commit(Some(Box::new(Waiter { sender, read })));
     (loopback.into_call().sink.take(), outcome)
 }

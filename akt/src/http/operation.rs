@@ -20,7 +20,10 @@ use crate::persistence::key_alias::KeyNotes;
 use crate::system::ActorSystem;
 use crate::wire::inspect::describe;
 use crate::wire::json::{Fields, Integer, Shape};
-use crate::wire::{AlignedBuffer, Causes, GrainKey, KeyBytes, NamedError, Wire, check_input};
+use crate::wire::{
+    AlignedBuffer, Causes, GrainKey, KeyBytes, NamedError, ReadBack, Wire, causes_inside_codecs,
+    check_input,
+};
 
 /// The argument that makes a stream resumable. The `Last-Event-ID` header replaces it.
 pub(super) const LAST_EVENT_ID: &str = "last_event_id";
@@ -281,9 +284,11 @@ pub(super) fn refuse_exposed_cause(value: AlignedBuffer) -> Result<AlignedBuffer
 /// Encodes a value that may not be sent until its causes have been examined.
 pub(super) fn encode_with_causes(value: &impl Wire) -> Result<AlignedBuffer, Problem> {
     let mut out = AlignedBuffer::new();
+    out.read_back = ReadBack::WrittenFields;
     value
         .encode_named(None, &mut out)
         .map_err(Problem::internal)?;
+    out.causes = out.causes.max(causes_inside_codecs(value));
     Ok(out)
 }
 

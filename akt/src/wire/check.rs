@@ -128,10 +128,10 @@ impl NamedWriter<'_> {
         }
     }
 
-    /// Runs the checks in a field of a type with a codec, if the value is being checked.
+    /// Visits a field of a type with a codec, if the value is being checked or inspected.
     #[doc(hidden)]
     pub fn check_field<T>(&mut self, name: &str, field: &T, check: Option<CheckParts<T>>) {
-        if self.purpose() == Purpose::Check
+        if self.purpose().is_visit()
             && !self.has_failed()
             && let Some(check) = check
         {

@@ -499,6 +499,26 @@ pub(crate) enum Purpose {
     Check,
     /// The bytes are discarded, and only the nesting is examined. No codec runs, so no address is exported.
     Depth,
+    /// The bytes are discarded, and the writer notes the [contents](super::contents) of codecs.
+    Inspection,
+}
+
+impl Purpose {
+    /// Returns `true` if no bytes are needed, and the messages inside codecs are visited instead.
+    pub(crate) fn is_visit(self) -> bool {
+        matches!(self, Self::Check | Self::Inspection)
+    }
+}
+
+/// What a codec must read back of a value in a [`Purpose::Transfer`], or else the value is refused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "http"), allow(dead_code))]
+pub(crate) enum ReadBack {
+    Whole,
+    /// Only an HTTP client gets the value, and it must not get the fields that serde skips anyway.
+    WrittenFields,
+    /// The caller has no use for a refusal.
+    Unchecked,
 }
 
 /// How a comparison treats the order inside a value with a codec, where a set looks like a list.
@@ -538,6 +558,7 @@ pub struct AlignedBuffer {
     /// The value starts work, like the arguments of a call, so its reader needs every field that it sets.
     pub(crate) is_input: bool,
     pub(crate) causes: Causes,
+    pub(crate) read_back: ReadBack,
 }
 
 impl Default for AlignedBuffer {
@@ -574,6 +595,7 @@ impl AlignedBuffer {
             sorts_maps: false,
             is_input: false,
             causes: Causes::None,
+            read_back: ReadBack::Whole,
         }
     }
 

@@ -15,7 +15,7 @@ use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Deserialize, Place, Portable};
 
 use crate::wire::{
-    CodedOrder, EncodeError, NamedError, NamedReader, NamedWriter, Purpose, SchemaWriter,
+    CodedOrder, EncodeError, NamedError, NamedReader, NamedWriter, Purpose, ReadBack, SchemaWriter,
 };
 
 /// An error returned by a custom codec.
@@ -90,17 +90,31 @@ pub trait MessageCodec<T> {
         Self::decode(encoded).map(drop)
     }
 
-    /// Checks that `encoded` is read as `value`, before it is stored or archived.
+    /// Checks that `encoded` is read as `value`, before it is stored or sent.
     ///
     /// # Errors
     ///
     /// Fails if it is known to be read as another value.
     #[doc(hidden)]
-    fn check_unchanged(_value: &T, _encoded: &[u8]) -> Result<(), CodecError> {
+    fn check_unchanged(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
+        Self::check_written_fields(value, encoded)
+    }
+
+    /// Like `check_unchanged`, but ignores the fields that the codec does not write.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the value that is read from `encoded` would be written differently.
+    #[doc(hidden)]
+    fn check_written_fields(_value: &T, _encoded: &[u8]) -> Result<(), CodecError> {
         Ok(())
     }
 
-    /// Runs the checks of the messages in `value`.
+    /// Writes `value` as if it had no codec, if it is a wire type. The purpose of `out` is a visit.
+    #[doc(hidden)]
+    fn visit(_value: &T, _out: &mut NamedWriter<'_>) {}
+
+    /// Runs the checks of the messages that the codec finds in `value`.
     #[doc(hidden)]
     fn run_checks(_value: &T, _out: &mut NamedWriter<'_>) {}
 
@@ -256,13 +270,23 @@ pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
 
 /// `Schema::put` of a type with a codec.
 pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
-    put_by::<T::Codec, T>(value, out);
+    // The caller visits the fields itself, so `visit` would call it again.
+    match out.purpose() {
+        Purpose::Check => out.inside_codec(|out| T::Codec::run_checks(value, out)),
+        Purpose::Inspection => {}
+        _ => put_by::<T::Codec, T>(value, out),
+    }
 }
 
 pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
-    // A check needs no bytes, and encoding an address would export its target.
-    if out.purpose() == Purpose::Check {
-        return out.inside_codec(|out| C::run_checks(value, out));
+    // A visit needs no bytes, and encoding an address would export its target.
+    if out.purpose().is_visit() {
+        return out.inside_codec(|out| {
+            C::visit(value, out);
+            if out.purpose() == Purpose::Check {
+                C::run_checks(value, out);
+            }
+        });
     }
     if out.purpose() == Purpose::Depth {
         return;
@@ -272,14 +296,18 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
         out.mark_coded_order();
         C::put_comparable(value, out)
     } else {
-        written_for::<C, T>(value, out.purpose()).map(|bytes| out.bytes(&bytes))
+        written_for::<C, T>(value, out.purpose(), out.read_back()).map(|bytes| out.bytes(&bytes))
     };
     if let Err(error) = result {
         out.fail(EncodeError::of_codec(&error));
     }
 }
 
-fn written_for<C: MessageCodec<T>, T>(value: &T, purpose: Purpose) -> Result<Vec<u8>, CodecError> {
+fn written_for<C: MessageCodec<T>, T>(
+    value: &T,
+    purpose: Purpose,
+    read_back: ReadBack,
+) -> Result<Vec<u8>, CodecError> {
     if purpose == Purpose::Snapshot && !C::IS_ADDRESS {
         let mut bytes = Vec::new();
         let written = C::encode(value, &mut bytes).and_then(|()| C::check_unchanged(value, &bytes));
@@ -298,8 +326,23 @@ fn written_for<C: MessageCodec<T>, T>(value: &T, purpose: Purpose) -> Result<Vec
             Ok(()) => C::check_unchanged(value, &bytes).map(|()| bytes),
             Err(error) => Err(unreadable(core::any::type_name::<T>(), C::NAME, &error)),
         },
-        _ => Ok(bytes),
+        _ => match read_back {
+            ReadBack::Whole => C::check_unchanged(value, &bytes).map(|()| bytes),
+            ReadBack::WrittenFields => C::check_written_fields(value, &bytes).map(|()| bytes),
+            ReadBack::Unchecked => Ok(bytes),
+        },
     }
+}
+
+/// The refusal of a `T` that is read back as another value.
+#[cold]
+pub(super) fn changed<T>(codec: &str) -> CodecError {
+    let name = core::any::type_name::<T>();
+    let reason = format!(
+        "the {codec} codec would change this `{name}`, for example by skipping a field; convert it \
+         to a `#[message]` type without a codec"
+    );
+    reason.into()
 }
 
 #[cold]

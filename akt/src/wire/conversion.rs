@@ -7,7 +7,7 @@
 use core::fmt::Display;
 
 use crate::wire::{
-    AlignedBuffer, CodedOrder, EncodeError, GrainKey, NamedWriter, Purpose, Schema, Wire,
+    AlignedBuffer, CodedOrder, EncodeError, GrainKey, NamedWriter, Purpose, ReadBack, Schema, Wire,
 };
 
 /// Converts a value to the source type of its `try_from`, and back.
@@ -47,6 +47,7 @@ pub fn convert<T: TryFrom<Source, Error: Display>, Source>(source: Source) -> Re
 /// Fails if the message cannot be encoded.
 pub fn copy_message<T: Schema>(value: &T) -> Result<T, String> {
     let mut encoded = AlignedBuffer::new();
+    encoded.read_back = ReadBack::Unchecked;
     let written = value.encode_named(None, &mut encoded);
     written.map_err(|error| error.to_string())?;
     T::decode_stored(encoded.as_slice()).map_err(|error| error.to_string())

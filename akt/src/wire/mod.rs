@@ -10,6 +10,7 @@ mod borrowed;
 mod check;
 mod codec;
 mod coded;
+mod contents;
 mod conversion;
 mod default_conflict;
 mod direct;
@@ -52,10 +53,12 @@ pub(crate) use check::check_input;
 pub(crate) use codec::check_codecs;
 pub use codec::{AlignedBuffer, Encoding, Wire};
 pub(crate) use codec::{
-    Causes, CodedOrder, Purpose, WIRE_ALIGN, encode_adapted, encode_adapted_named,
+    Causes, CodedOrder, Purpose, ReadBack, WIRE_ALIGN, encode_adapted, encode_adapted_named,
 };
 pub(crate) use coded::put_comparable_bytes;
 pub use coded::{Cbor, CodecError, Json, MessageCodec, Protobuf};
+#[cfg(feature = "http")]
+pub(crate) use contents::causes_inside_codecs;
 #[cfg(feature = "cluster")]
 pub(crate) use conversion::NOT_NORMAL;
 pub(crate) use default_conflict::{DefaultConflict, conflict_annotations};

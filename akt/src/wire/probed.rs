@@ -6,6 +6,8 @@
 use core::marker::PhantomData;
 
 use crate::wire::adapter::Condition;
+use crate::wire::coded::changed;
+use crate::wire::contents::secret_fields;
 use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
 
 /// Compares a value with what was read back, if the condition says that `T` has `PartialEq`.
@@ -27,23 +29,23 @@ impl<T: PartialEq> Compares<T> for Condition<true> {
     }
 }
 
-/// Runs the checks in a value, if the condition says that `T` is a wire type.
-pub trait RunsChecks<T> {
-    /// Reports a refusal to `out`, whose purpose is a check.
-    fn run_checks(value: &T, out: &mut NamedWriter<'_>);
+/// Visits the messages in a value, if the condition says that `T` is a wire type.
+pub trait Visits<T> {
+    /// Writes the value to `out`, whose purpose is a visit.
+    fn visit(value: &T, out: &mut NamedWriter<'_>);
 }
 
-impl<T> RunsChecks<T> for Condition<false> {
-    fn run_checks(_: &T, _: &mut NamedWriter<'_>) {}
+impl<T> Visits<T> for Condition<false> {
+    fn visit(_: &T, _: &mut NamedWriter<'_>) {}
 }
 
-impl<T: Schema> RunsChecks<T> for Condition<true> {
-    fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
+impl<T: Schema> Visits<T> for Condition<true> {
+    fn visit(value: &T, out: &mut NamedWriter<'_>) {
         value.put(out);
     }
 }
 
-/// The codec `C`, which also refuses to change a value, and runs the checks in it.
+/// The codec `C`, which also refuses to change a value, and visits the messages in it.
 #[derive(Debug)]
 pub struct Probed<C, const HAS_EQ: bool, const HAS_SCHEMA: bool>(PhantomData<C>);
 
@@ -51,7 +53,7 @@ impl<T, C: MessageCodec<T>, const HAS_EQ: bool, const HAS_SCHEMA: bool> MessageC
     for Probed<C, HAS_EQ, HAS_SCHEMA>
 where
     Condition<HAS_EQ>: Compares<T>,
-    Condition<HAS_SCHEMA>: RunsChecks<T>,
+    Condition<HAS_SCHEMA>: Visits<T>,
 {
     const NAME: &'static str = C::NAME;
     const IS_ADDRESS: bool = C::IS_ADDRESS;
@@ -73,20 +75,30 @@ where
     }
 
     fn check_unchanged(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
-        if Condition::<HAS_EQ>::differs(value, || C::decode(encoded).ok()) {
-            let name = core::any::type_name::<T>();
-            let reason = format!(
-                "the {} codec would change this `{name}`, for example by skipping a field; convert \
-                 it to a `#[message]` type",
-                C::NAME
-            );
-            return Err(reason.into());
+        let read_back = || C::decode(encoded).ok();
+        let differs = if HAS_EQ {
+            Condition::<HAS_EQ>::differs(value, read_back)
+        } else {
+            C::check_written_fields(value, encoded)?;
+            let secrets_of = |value: &T| secret_fields(|out| Self::visit(value, out));
+            let secrets = secrets_of(value);
+            !secrets.is_empty() && read_back().is_some_and(|copy| secrets_of(&copy) != secrets)
+        };
+        if differs {
+            return Err(changed::<T>(C::NAME));
         }
         Ok(())
     }
 
+    fn check_written_fields(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
+        C::check_written_fields(value, encoded)
+    }
+
+    fn visit(value: &T, out: &mut NamedWriter<'_>) {
+        <Condition<HAS_SCHEMA> as Visits<T>>::visit(value, out);
+    }
+
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
-        <Condition<HAS_SCHEMA> as RunsChecks<T>>::run_checks(value, out);
         C::run_checks(value, out);
     }
 

@@ -120,6 +120,14 @@ fn internal() -> RowError {
 
 #[message]
 #[derive(Debug)]
+pub struct CodedField(#[message(codec = json)] Vec<RowError>);
+
+#[message(codec = json)]
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CodedType(Vec<RowError>);
+
+#[message]
+#[derive(Debug)]
 pub struct Caused(io::Error);
 
 /// Without this, a handler that replies with a cause would not even compile.
@@ -252,6 +260,8 @@ cells! {
     internal_at_the_top: RowError = internal() => OPERATORS;
     internal_nested: Rows<RowError> = rows(internal()) => OPERATORS;
     internal_in_a_generic_serde_type: Record<RowError> = record(internal()) => OPERATORS;
+    internal_in_a_coded_field: CodedField = CodedField(vec![internal()]) => OPERATORS;
+    internal_in_a_coded_type: CodedType = CodedType(vec![internal()]) => OPERATORS;
     cause_at_the_top: Caused = caused() => OPERATORS;
     cause_in_a_generic_type: Rows<Caused> = rows(caused()) => OPERATORS;
 }
@@ -410,6 +420,11 @@ impl Desk {
         }
     }
 
+    #[handler(http(get))]
+    pub fn coded(&self) -> CodedType {
+        CodedType(vec![RowError::Empty])
+    }
+
     #[handler(http)]
     pub fn import(&self) -> Imported {
         Ok(vec![Ok(1), Err(internal())])
@@ -467,7 +482,9 @@ fn desk() -> Server {
 #[test]
 fn ordinary_errors_and_skipped_internal_ones_do_not_fail_a_reply() {
     let expected = json!({ "rows": [{ "Ok": 1 }, { "Err": "Empty" }] });
-    assert_eq!(reply(desk().get("/Desk/1/report")), expected);
+    let server = desk();
+    assert_eq!(reply(server.get("/Desk/1/report")), expected);
+    assert_eq!(reply(server.get("/Desk/1/coded")), json!(["Empty"]));
 }
 
 #[test]

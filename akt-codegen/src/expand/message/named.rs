@@ -236,10 +236,12 @@ fn put(model: &Message, fields: &[Field]) -> TokenStream {
         } else {
             default_function(model, field)
         };
+        let note = (field.serde.is_secret)
+            .then(|| quote!(#conditions __parts.note_secret(#local, #part);));
         if field.serde.is_never_served {
-            return quote!(#conditions __parts.unserved_field(#name, #local, #default, #part););
+            return quote!(#note #conditions __parts.unserved_field(#name, #local, #default, #part););
         }
-        quote!(#conditions __parts.field(#name, #local, #default, #part);)
+        quote!(#note #conditions __parts.field(#name, #local, #default, #part);)
     });
     quote!(#(#put)*)
 }

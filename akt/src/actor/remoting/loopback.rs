@@ -12,7 +12,9 @@ use crate::actor::error::{AskFault, SendFault, Unsent};
 use crate::actor::remoting::codec::WireProtocol;
 use crate::actor::remoting::transport::{Encode, InboundCall, Outbound, PendingReply, ReplySink};
 use crate::actor::reply::Handover;
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId, Purpose, Wire};
+use crate::wire::{
+    AlignedBuffer, EncodeError, Encoding, Method, MethodId, Purpose, ReadBack, Wire,
+};
 
 /// The result of a round trip.
 pub(crate) enum RoundTripResult<P> {
@@ -144,6 +146,13 @@ impl Loopback {
         }
     }
 
+    /// Sets what codecs must read back of the arguments and of the reply.
+    #[cfg(feature = "http")]
+    pub(crate) fn with_read_back(mut self, read_back: ReadBack) -> Self {
+        self.body.read_back = read_back;
+        self
+    }
+
     /// Sets whether private handlers are accepted. By default they are not, as the call may be stored.
     pub(crate) fn allow_private(mut self, is_allowed: bool) -> Self {
         self.allows_private = is_allowed;
@@ -190,7 +199,9 @@ impl Outbound for Loopback {
     }
 
     fn commit(&mut self, pending: Option<Box<dyn PendingReply>>) {
-        self.sink = pending.map(|pending| Box::new(Back(pending)) as Box<dyn ReplySink>);
+        let read_back = self.body.read_back;
+        self.sink =
+            pending.map(|pending| Box::new(Back { pending, read_back }) as Box<dyn ReplySink>);
     }
 }
 
@@ -202,19 +213,22 @@ fn fault(error: EncodeError) -> SendFault {
 }
 
 /// The loopback reply sink.
-struct Back(Box<dyn PendingReply>);
+struct Back {
+    pending: Box<dyn PendingReply>,
+    read_back: ReadBack,
+}
 
 impl ReplySink for Back {
     fn is_abandoned(&self) -> bool {
-        self.0.is_abandoned()
+        self.pending.is_abandoned()
     }
 
     fn passes(&self, handover: Handover) {
-        self.0.passes(handover);
+        self.pending.passes(handover);
     }
 
     fn is_refused(&self) -> bool {
-        self.0.is_refused()
+        self.pending.is_refused()
     }
 
     fn reply(
@@ -223,15 +237,16 @@ impl ReplySink for Back {
     ) {
         around(|| {
             let mut buffer = AlignedBuffer::new();
+            buffer.read_back = self.read_back;
             let outcome = match encode(&mut buffer) {
                 Ok(()) => Ok(buffer.as_slice()),
                 Err(error) => Err(AskFault::reply_not_sent(error)),
             };
-            self.0.complete(outcome);
+            self.pending.complete(outcome);
         });
     }
 
     fn fault(self: Box<Self>, fault: AskFault) {
-        self.0.complete(Err(fault));
+        self.pending.complete(Err(fault));
     }
 }

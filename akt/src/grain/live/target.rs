@@ -19,7 +19,7 @@ use crate::grain::route::no_service;
 use crate::grain::service::Service;
 use crate::remote::{NodeId, Remote};
 use crate::system::ActorSystem;
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, MethodId};
+use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, MethodId, ReadBack};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -87,7 +87,12 @@ impl Target {
         call.method = method;
         call.fingerprint = SUBSCRIBER_FINGERPRINT;
         call.body = body;
-        call.sink = Some(Box::new(Waiter(sender)));
+        let read_back = if self.is_from_route {
+            ReadBack::WrittenFields
+        } else {
+            ReadBack::Whole
+        };
+        call.sink = Some(Box::new(Waiter { sender, read_back }));
         call.deadline = Some(time::later(time::now(), CALL_TIMEOUT));
         call.origin = self.origin.clone();
         match &via {
@@ -138,7 +143,10 @@ impl Via {
 
 type Outcome = Result<Bytes, AskFault>;
 
-struct Waiter(oneshot::Sender<Outcome>);
+struct Waiter {
+    sender: oneshot::Sender<Outcome>,
+    read_back: ReadBack,
+}
 
 impl ReplySink for Waiter {
     fn reply(
@@ -146,11 +154,12 @@ impl ReplySink for Waiter {
         encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
     ) {
         let mut buffer = AlignedBuffer::new();
+        buffer.read_back = self.read_back;
         let encoded = encode(&mut buffer).map_err(AskFault::reply_not_sent);
-        drop(self.0.send(encoded.map(|()| buffer.into_bytes())));
+        drop(self.sender.send(encoded.map(|()| buffer.into_bytes())));
     }
 
     fn fault(self: Box<Self>, fault: AskFault) {
-        drop(self.0.send(Err(fault)));
+        drop(self.sender.send(Err(fault)));
     }
 }

@@ -22,7 +22,9 @@ use crate::base::limits::socket::STALE_AFTER;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::grain::{Grain, live};
-use crate::http::grain::encode_arguments;
+use crate::http::Api;
+use crate::http::coded_arguments::CodedArguments;
+use crate::http::grain::{arguments, encode_arguments};
 use crate::http::method::{HttpMethod, ReadReply};
 use crate::http::problem::Problem;
 use crate::wire::Method;
@@ -41,7 +43,8 @@ struct ReaderHandle {
 /// A handler that is marked `http(watch)`.
 pub(in crate::http) struct View {
     method: &'static Method,
-    encode_arguments: fn(&Method, Bytes) -> Result<Bytes, Problem>,
+    encode_arguments: fn(&Method, &CodedArguments, &Bytes) -> Result<Bytes, Problem>,
+    coded: CodedArguments,
     read: ReadReply,
     readers: Readers,
 }
@@ -65,10 +68,12 @@ impl Hash for Key {
 }
 
 impl View {
-    pub(in crate::http) fn new<G: Grain>(handler: &HttpMethod) -> Self {
+    pub(in crate::http) fn new<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Self {
+        let arguments = arguments(api, handler);
         Self {
             method: handler.method,
             encode_arguments: encode_arguments::<G>,
+            coded: CodedArguments::find(&api.shapes, &arguments, handler.is_stream),
             read: handler.read,
             readers: Readers::default(),
         }
@@ -80,7 +85,7 @@ impl View {
         arguments: Bytes,
     ) -> Result<Follower, Problem> {
         let target = route.target()?;
-        let encoded = (self.encode_arguments)(self.method, arguments.clone())?;
+        let encoded = (self.encode_arguments)(self.method, &self.coded, &arguments)?;
         let key = Key {
             grain: route.call.key().to_owned(),
             arguments,

@@ -16,7 +16,7 @@ use rkyv::{Archive, Archived, Deserialize, Place, Serialize};
 use super::containers::put_nested;
 use super::{Adapter, Condition};
 use crate::wire::ext::text::{AsText, TextForm};
-use crate::wire::probed::{Compares, RunsChecks};
+use crate::wire::probed::{Compares, Visits};
 use crate::wire::{
     EncodeError, NamedError, NamedReader, NamedWriter, Purpose, Schema, SchemaWriter,
 };
@@ -95,7 +95,7 @@ impl<T, const HAS_EQ: bool, const HAS_SCHEMA: bool> Adapter<T> for ViaText<HAS_E
 where
     T: Display + FromStr<Err: Display> + Send + 'static,
     Condition<HAS_EQ>: Compares<T>,
-    Condition<HAS_SCHEMA>: RunsChecks<T>,
+    Condition<HAS_SCHEMA>: Visits<T>,
 {
     type Owned = AsText<Parsed<T>>;
     type Borrowed<'a> = Displayed;
@@ -112,8 +112,8 @@ where
     }
 
     fn put_named(value: &T, out: &mut NamedWriter<'_>) {
-        if out.purpose() == Purpose::Check {
-            return <Condition<HAS_SCHEMA> as RunsChecks<T>>::run_checks(value, out);
+        if out.purpose().is_visit() {
+            return <Condition<HAS_SCHEMA> as Visits<T>>::visit(value, out);
         }
         if out.purpose() == Purpose::Depth {
             return;

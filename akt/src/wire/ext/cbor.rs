@@ -34,6 +34,10 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         }
     }
 
+    fn check_written_fields(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
+        super::compare::check_written_fields::<Self, T>(value, encoded)
+    }
+
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
         out.check_visited(|| drop(visit_parts(value)));
     }

@@ -7,7 +7,9 @@ use core::fmt::Display;
 
 use serde::ser::{self, Serialize, Serializer};
 
-use crate::wire::{CodecError, CodedOrder, NamedWriter, Purpose};
+use crate::wire::coded::changed;
+use crate::wire::contents::comparable;
+use crate::wire::{CodecError, CodedOrder, MessageCodec, NamedWriter, Purpose};
 
 pub(super) fn put_comparable<T: Serialize>(
     value: &T,
@@ -17,6 +19,31 @@ pub(super) fn put_comparable<T: Serialize>(
     super::nulls::visit_parts(value)?;
     let value = value.serialize(ToValue)?;
     out.inside_codec(|out| value.put(out));
+    Ok(())
+}
+
+/// Fails if what is read from `encoded` is written differently than `value`, as with `skip_deserializing`.
+/// A value that cannot be read at all is left to its reader.
+pub(super) fn check_written_fields<C: MessageCodec<T>, T: Serialize>(
+    value: &T,
+    encoded: &[u8],
+) -> Result<(), CodecError> {
+    let Ok(copy) = C::decode(encoded) else {
+        return Ok(());
+    };
+    let mut again = Vec::with_capacity(encoded.len());
+    if C::encode(&copy, &mut again).is_ok() && again == encoded {
+        return Ok(());
+    }
+
+    // The bytes also differ if a hash table has another order.
+    let written = |value: &T| comparable(|out| drop(put_comparable(value, out)));
+    let first = written(&copy);
+    // A type that makes up a part whenever it is read, such as a new ID, equals nothing.
+    let is_repeatable = || C::decode(encoded).is_ok_and(|second| written(&second) == first);
+    if written(value) != first && is_repeatable() {
+        return Err(changed::<T>(C::NAME));
+    }
     Ok(())
 }
 

@@ -15,7 +15,7 @@ use crate::base::limits::JSON_CODEC_DEPTH;
 use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
 use crate::wire::coded::put_by;
-use crate::wire::probed::{Compares, Probed, RunsChecks};
+use crate::wire::probed::{Compares, Probed, Visits};
 use crate::wire::{CodecError, CodedField, Json, MessageCodec, NamedWriter};
 
 const NULL: &[u8] = b"null";
@@ -51,6 +51,13 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
             return Ok(T::deserialize(NestedNull { somes })?);
         }
         Ok(serde_json::from_slice(bytes)?)
+    }
+
+    fn check_written_fields(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
+        if type_name::<T>() == type_name::<Value>() {
+            return Ok(());
+        }
+        super::compare::check_written_fields::<Self, T>(value, encoded)
     }
 
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
@@ -123,7 +130,7 @@ impl<T, const HAS_EQ: bool, const HAS_SCHEMA: bool> Adapter<T> for ViaSerde<HAS_
 where
     T: Serialize + DeserializeOwned + Send + 'static,
     Condition<HAS_EQ>: Compares<T>,
-    Condition<HAS_SCHEMA>: RunsChecks<T>,
+    Condition<HAS_SCHEMA>: Visits<T>,
 {
     as_coded!(T, Probed<Json, HAS_EQ, HAS_SCHEMA>);
 }

@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 use rkyv::ser::{Positional, Writer};
 
 use crate::base::limits::{CBOR_CODEC_DEPTH, WIRE_DEPTH, WIRE_ELEMENT_BYTES};
+use crate::wire::contents::comparable;
 use crate::wire::named::marks::{MARK, Marking, equal_but_for_marks};
 use crate::wire::named::names::{compared, present};
 use crate::wire::named::{Arguments, Part, Tag};
 use crate::wire::schema_std::RESULT;
-use crate::wire::{AlignedBuffer, Causes, EncodeError, Purpose, Schema, WireFailure};
+use crate::wire::{AlignedBuffer, Causes, EncodeError, Purpose, ReadBack, Schema, WireFailure};
 
 /// The serializer for the named encoding. Used by code that `#[message]` generates.
 pub struct NamedWriter<'a> {
@@ -29,6 +30,8 @@ pub struct NamedWriter<'a> {
     /// A codec has written a value.
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) has_coded_value: bool,
+    /// The encodings of the fields with `skip_serializing`, if the purpose is an inspection.
+    pub(in crate::wire) secret_fields: Vec<Vec<u8>>,
 }
 
 impl fmt::Debug for NamedWriter<'_> {
@@ -48,6 +51,7 @@ impl<'a> NamedWriter<'a> {
             depth: 0,
             depth_limit: WIRE_DEPTH,
             has_coded_value: false,
+            secret_fields: Vec::new(),
             claimed: 0,
             omitted: None,
             fault: None,
@@ -88,6 +92,10 @@ impl<'a> NamedWriter<'a> {
 
     pub(crate) fn purpose(&self) -> Purpose {
         self.out.purpose()
+    }
+
+    pub(in crate::wire) fn read_back(&self) -> ReadBack {
+        self.out.read_back
     }
 
     /// Records that the output depends on the order inside a value with a codec.
@@ -386,6 +394,15 @@ impl PartWriter<'_, '_> {
     /// Writes the next field. Tuple fields are named `0`, `1` and so on.
     pub fn part<T>(&mut self, name: &str, value: &T, part: Part<T>) {
         self.write(name, |out| (part.put)(value, out));
+    }
+
+    /// Records the value of a field with `skip_serializing`, which a codec around it would lose.
+    #[doc(hidden)]
+    pub fn note_secret<T>(&mut self, value: &T, part: Part<T>) {
+        if self.purpose() == Purpose::Inspection {
+            let encoded = comparable(|out| (part.put)(value, out));
+            self.out.secret_fields.push(encoded);
+        }
     }
 
     /// Writes the next field of a message, and marks it if it is set.

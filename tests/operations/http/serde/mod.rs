@@ -1,6 +1,7 @@
 //! Types that keep what they declare for serde, and checks on values from outside.
 
 mod checks;
+mod codecs;
 mod doors;
 mod lossy;
 pub mod oracle;
