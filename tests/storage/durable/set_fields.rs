@@ -87,6 +87,7 @@ pub enum Step {
     Pay,
     Reopen,
     ChangeId(u32, u32),
+    ChangeAndSave(u32),
 }
 
 /// Declares an enum with a variant for each container of `$item`.
@@ -213,6 +214,10 @@ macro_rules! release {
                         Step::Save(index) => {
                             let line = lines.remove(at(index));
                             self.saved.insert(line.id, line);
+                        }
+                        Step::ChangeAndSave(index) => {
+                            let line = lines.remove(at(index));
+                            self.saved.insert(line.id, Line { count: 0, ..line });
                         }
                         Step::Feature(index) => match self.featured.take() {
                             Some(line) => lines.insert(at(index), line),
@@ -536,13 +541,15 @@ async fn fields_stay_with_lines_that_change_and_move() {
                 Step::Pay,
                 Step::Reopen,
                 Step::ChangeId(index, id),
+                Step::ChangeAndSave(index),
             ];
-            let step = choices[below(10) as usize];
+            let step = choices[below(11) as usize];
             steps.push(step);
             match node.grain::<old::Holder>(key.clone()).step(step).await {
                 Ok(()) => model.apply(step),
                 refused => {
-                    assert!(matches!(step, Step::ChangeId(..)), "{steps:?}: {refused:?}");
+                    let is_ambiguous = matches!(step, Step::ChangeId(..) | Step::ChangeAndSave(_));
+                    assert!(is_ambiguous, "{steps:?}: {refused:?}");
                     assert_eq!(kind(refused), NewerRelease);
                 }
             }

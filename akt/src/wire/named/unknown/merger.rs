@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::elements::place;
-use super::moves::Moves;
+use super::moves::{Likeness, Moves};
 use super::{Dropped, Element, Entry, Named, Node, RecordNode, list_node, record_node, tuple_node};
 use crate::wire::named::audit::{Digest, Outline};
 use crate::wire::named::names::{agree, meet};
@@ -46,7 +46,7 @@ impl Merger {
             (Node::Record(old), Value::Record(new))
                 if old.version == new.version && old.variant.is_some() == new.variant.is_some() =>
             {
-                self.record(old, &new, Digest::of_encoded(bytes), out)
+                self.record(old, &new, Likeness::of(&new, bytes), out)
             }
             (Node::Tuple(nodes), Value::List(values)) if nodes.len() == values.len() => {
                 tuple_node(self.elements(nodes, &values, out))
@@ -84,7 +84,7 @@ impl Merger {
         &mut self,
         mut old: RecordNode,
         new: &Record<'_>,
-        digest: Digest,
+        likeness: Likeness,
         out: &mut Vec<u8>,
     ) -> Option<Node> {
         // A field under a former name of a known one is stale, and a rollback would read it.
@@ -118,7 +118,7 @@ impl Merger {
             }
             .write(out);
         }
-        record_node(new, Some(digest), old.unknown, nested)
+        record_node(new, Some(likeness), old.unknown, nested)
     }
 
     fn elements(

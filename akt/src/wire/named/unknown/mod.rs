@@ -12,7 +12,7 @@ mod moves;
 use std::collections::{BTreeSet, HashMap};
 
 use self::merger::Merger;
-use self::moves::Moves;
+use self::moves::{Likeness, Moves};
 use super::audit::{Audit, Details, Digest, Outline, Position};
 use super::names::{meet, present};
 use super::value::{Record, Value};
@@ -78,8 +78,8 @@ enum Node {
 struct RecordNode {
     version: u32,
     variant: Option<String>,
-    /// The digest of the known fields. It is `None` until the first merge.
-    digest: Option<Digest>,
+    /// Describes the known fields. It is `None` until the first merge.
+    likeness: Option<Likeness>,
     unknown: Vec<Named<UnknownValue>>,
     /// The known fields that contain unknown ones.
     nested: Vec<Named<Node>>,
@@ -204,11 +204,20 @@ impl UnknownFields {
 }
 
 impl Node {
-    fn digest(&self) -> Option<Digest> {
+    fn likeness(&self) -> Option<Likeness> {
         match self {
-            Self::Record(record) => record.digest,
+            Self::Record(record) => record.likeness,
             _ => None,
         }
+    }
+
+    /// Returns the node of a struct or variant with only its own unknown fields.
+    fn without_parts(&self) -> Option<Self> {
+        let Self::Record(mut record) = self.clone() else {
+            return None;
+        };
+        record.nested.clear();
+        Some(Self::Record(record))
     }
 
     fn is_other_variant(&self, value: &Value<'_>) -> bool {
@@ -342,7 +351,7 @@ impl RecordNode {
         Self {
             version: record.version,
             variant: record.variant.map(str::to_owned),
-            digest: None,
+            likeness: None,
             unknown: Vec::new(),
             nested: Vec::new(),
         }
@@ -368,13 +377,13 @@ impl Entry {
 
 fn record_node(
     record: &Record<'_>,
-    digest: Option<Digest>,
+    likeness: Option<Likeness>,
     unknown: Vec<Named<UnknownValue>>,
     nested: Vec<Named<Node>>,
 ) -> Option<Node> {
     (!unknown.is_empty() || !nested.is_empty()).then(|| {
         Node::Record(RecordNode {
-            digest,
+            likeness,
             unknown,
             nested,
             ..RecordNode::empty(record)

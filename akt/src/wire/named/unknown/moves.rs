@@ -1,18 +1,49 @@
 //! Finds the structs and variants that a handler has taken from one place in a value and put in another.
 //!
 //! A removed value has moved if an equal one appears in the same write, as when an order goes from
-//! `Pending(order)` to `Paid(order)`. Its unknown fields then go with it.
+//! `Pending(order)` to `Paid(order)`. Its unknown fields then go with it. If the one that appears only has
+//! the same first field, it may be the removed value after a change, or another value.
 
 use std::collections::HashMap;
 
 use super::{Dropped, Node};
 use crate::wire::named::audit::Digest;
+use crate::wire::named::marks::Unmarked;
 use crate::wire::named::split_options;
-use crate::wire::named::value::Value;
+use crate::wire::named::value::{Field, Record, Value};
 
-/// The values that have moved, by their digest.
 #[derive(Default)]
-pub(super) struct Moves(HashMap<Digest, Move>);
+pub(super) struct Moves {
+    /// The values that have moved, by their digest.
+    unchanged: HashMap<Digest, Move>,
+    /// The nodes of the values that may have moved and changed, without those of their parts.
+    ambiguous: Vec<Node>,
+}
+
+/// The digests by which a struct or variant is recognized in another place.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Likeness {
+    whole: Digest,
+    /// Of the names of its fields, and the value of the first.
+    first_field: Digest,
+}
+
+impl Likeness {
+    /// `bytes` are the encoding of `record`.
+    pub(super) fn of(record: &Record<'_>, bytes: &[u8]) -> Self {
+        let mut first_field = record.head.to_vec();
+        for field in &record.fields {
+            Field::new(field.names, &[]).write(&mut first_field);
+        }
+        if let Some(first) = record.fields.first() {
+            first_field.extend(Unmarked::SORTED.of(first.value));
+        }
+        Self {
+            whole: Digest::of_encoded(bytes),
+            first_field: Digest::of(&first_field),
+        }
+    }
+}
 
 struct Move {
     /// The nodes of the equal values that were removed.
@@ -34,22 +65,30 @@ impl Moves {
 
         // A value that has moved takes its parts along, so outer values come first.
         while !removed.is_empty() {
-            let mut equal: HashMap<Digest, Vec<Node>> = HashMap::new();
+            let mut equal: HashMap<Likeness, Vec<Node>> = HashMap::new();
             for node in core::mem::take(&mut removed) {
-                match node.digest() {
-                    Some(digest) => equal.entry(digest).or_default().push(node),
+                match node.likeness() {
+                    Some(likeness) => equal.entry(likeness).or_default().push(node),
                     None => removed.extend(node.into_parts()),
                 }
             }
-            for (digest, sources) in equal {
-                let count = |counts: &HashMap<Digest, usize>| counts.get(&digest).map_or(0, |n| *n);
-                let remaining = count(&before).saturating_sub(sources.len());
-                let targets = count(&after).saturating_sub(remaining);
+            for (likeness, sources) in equal {
+                let appeared = |digest: Digest| {
+                    let count =
+                        |counts: &HashMap<Digest, usize>| counts.get(&digest).map_or(0, |n| *n);
+                    count(&after).saturating_sub(count(&before).saturating_sub(sources.len()))
+                };
+                let targets = appeared(likeness.whole);
                 if targets == 0 {
+                    if appeared(likeness.first_field) > 0 {
+                        moves
+                            .ambiguous
+                            .extend(sources.iter().filter_map(Node::without_parts));
+                    }
                     removed.extend(sources.into_iter().flat_map(Node::into_parts));
                     continue;
                 }
-                let found = moves.0.entry(digest).or_insert(Move {
+                let found = moves.unchanged.entry(likeness.whole).or_insert(Move {
                     sources: Vec::new(),
                     targets,
                     adoptions: 0,
@@ -61,19 +100,20 @@ impl Moves {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.unchanged.is_empty() && self.ambiguous.is_empty()
     }
 
     /// Returns the node of a value that had none, if the value has moved there.
     pub(super) fn adopt(&mut self, value: &[u8]) -> Option<Node> {
-        let found = self.0.get_mut(&Digest::of_encoded(value))?;
+        let found = self.unchanged.get_mut(&Digest::of_encoded(value))?;
         found.adoptions += 1;
         found.sources.first().cloned()
     }
 
     /// Adds the fields of the moves whose source or target is ambiguous to `dropped`.
     pub(super) fn report(self, dropped: &mut Dropped) {
-        for found in self.0.into_values() {
+        dropped.add(self.ambiguous);
+        for found in self.unchanged.into_values() {
             let sources = found.sources;
             let is_uniform = sources.iter().all(|node| Some(node) == sources.first());
             if !is_uniform || found.adoptions != found.targets {
@@ -83,7 +123,7 @@ impl Moves {
     }
 }
 
-/// Counts the equal structs and variants of a value, at any depth.
+/// Counts both digests of each struct and variant in a value, at any depth.
 fn count_records(value: &[u8]) -> HashMap<Digest, usize> {
     let mut counts = HashMap::new();
     let mut pending = vec![value];
@@ -91,7 +131,9 @@ fn count_records(value: &[u8]) -> HashMap<Digest, usize> {
         let (_, value) = split_options(value);
         match Value::parse(value) {
             Value::Record(record) => {
-                *counts.entry(Digest::of_encoded(value)).or_default() += 1;
+                let Likeness { whole, first_field } = Likeness::of(&record, value);
+                *counts.entry(whole).or_default() += 1;
+                *counts.entry(first_field).or_default() += 1;
                 pending.extend(record.fields.iter().map(|field| field.value));
             }
             Value::List(values) | Value::Map(values) => pending.extend(values),
