@@ -87,7 +87,7 @@ impl Target {
         call.method = method;
         call.fingerprint = SUBSCRIBER_FINGERPRINT;
         call.body = body;
-        let read_back = if self.is_from_route {
+        let read_back = if matches!(self.origin, Origin::Route(_)) {
             ReadBack::WrittenFields
         } else {
             ReadBack::Whole

@@ -255,7 +255,7 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
             earlier.subscriber == subscriber && earlier.channel.as_ptr() == Arc::as_ptr(self)
         });
         // akt publishes its own events on any thread. Any other event comes from its publisher.
-        let is_of_akt = std::any::type_name::<E>().starts_with("akt::");
+        let is_of_akt = type_name::<E>().starts_with("akt::");
         let deliver = move |event: &E| {
             let event = event.clone();
             let _origin = is_of_akt.then(|| Origin::Service.enter());
