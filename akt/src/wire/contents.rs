@@ -28,7 +28,7 @@ pub(crate) fn causes_inside_codecs<T: Wire>(value: &T) -> Causes {
 pub(super) fn secret_fields(visit: impl FnOnce(&mut NamedWriter<'_>)) -> Vec<Vec<u8>> {
     let mut discarded = inspection();
     let mut out = NamedWriter::new(&mut discarded, None);
-    visit(&mut out);
+    out.inside_codec(visit);
     out.secret_fields.sort_unstable();
     out.secret_fields
 }
