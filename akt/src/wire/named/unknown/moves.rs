@@ -61,7 +61,8 @@ impl Moves {
         if removed.is_empty() {
             return moves;
         }
-        let (before, after) = (count_records(before), count_records(after));
+        let before = count_records(before);
+        let after = count_records(after);
 
         // A value that has moved takes its parts along, so outer values come first.
         while !removed.is_empty() {
