@@ -17,12 +17,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tracing::Level;
 
-use crate::http::client::{begin, problem, reply};
+use crate::admin::http::send;
+use crate::http::client::{problem, reply};
 use crate::http::fixtures::{Server, bare, runtime};
 use crate::http::socket::fixtures::{Page, subscribe};
 
 const SECRET: &str = "hunter2";
-const TOKEN: &str = "the-token-of-the-admin";
+const TOKEN: &str = "the-token-of-an-operator";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Exit {
@@ -107,9 +108,11 @@ fn redacted<T>(data: T) -> Redacted<T> {
 pub struct Session(#[redact] String);
 
 #[message]
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Serialize, Deserialize, thiserror::Error)]
 pub enum RowError {
+    #[error("the row is empty")]
     Empty,
+    #[error("the database has failed: {0}")]
     #[message(status = 500)]
     Database(String),
 }
@@ -174,7 +177,7 @@ macro_rules! cells {
 
             #[handlers]
             impl Safe {
-                #[handler(http(watch))]
+                #[handler(http(get, watch))]
                 pub fn read(&self) -> Kept {
                     $value
                 }
@@ -213,7 +216,7 @@ macro_rules! cells {
             }
 
             #[message]
-            struct Errand;
+            struct Errand(u8);
 
             impl Saga for Errand {
                 const NAME: &'static str = "Errand";
@@ -280,7 +283,9 @@ fn served(
     keep: impl AsyncFn(&ActorSystem),
 ) -> Outputs {
     let runtime = runtime();
-    let admin = Admin::builder().listen("127.0.0.1:0").token(TOKEN);
+    let admin = Admin::builder()
+        .listen("127.0.0.1:0")
+        .data_read_token(TOKEN);
     let node = runtime.wait(node.admin(admin).start()).unwrap();
     let system = node.system();
     let events = catch_unwind(AssertUnwindSafe(|| with_events(api(system))));
@@ -302,13 +307,16 @@ fn served(
         keep(system).await;
         let broadcast = page.receive().await;
         let mut page = Page::connect(server.address, "ada").await;
-        let view = page.ask(subscribe(1, "Safe 1 read", json!({}))).await;
+        let mut view = page.ask(subscribe(1, "Safe 1 read", json!({}))).await;
+        if view["type"] == "subscribed" {
+            view = page.receive().await;
+        }
         vec![
             (Exit::Broadcast, broadcast.to_string()),
             (Exit::View, view.to_string()),
         ]
     });
-    assert_eq!(reply(server.post("/Errand/1/start", json!({}))), true);
+    assert_eq!(reply(server.post("/Errand/1/start", json!(1))), true);
     for (exit, path) in [
         (Exit::Reply, "/Safe/1/read"),
         (Exit::Error, "/Safe/1/fail"),
@@ -342,7 +350,7 @@ fn served(
         "events?typed=false",
     ] {
         let request = format!("GET /api/v1/data/{route}&kind=Safe&key=1");
-        let shown = reply(begin(admin, &request, &["Host: localhost", &bearer], "").response());
+        let shown = reply(send(admin, &request, &[&bearer], "").unwrap());
         outputs.push((Exit::Admin, shown.to_string()));
     }
     server.stop();

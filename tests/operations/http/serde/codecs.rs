@@ -197,7 +197,8 @@ fn http_passes_a_password_in_and_leaves_it_out_of_the_response() {
 
     let view = server.runtime.wait(async {
         let mut page = Page::connect(server.address, "ada").await;
-        page.ask(subscribe(1, "Locker 1 echo", input)).await
+        page.follow(subscribe(1, "Locker 1 echo", input)).await;
+        page.receive().await
     });
     assert!(view.to_string().contains(&expected.to_string()), "{view}");
 }
