@@ -69,7 +69,12 @@ impl<'a> Receiver<'a> {
             let namespace = driver.namespaces.lock().get(&publication.type_id).cloned();
             self.sink = namespace.and_then(|namespace| namespace.sink(publication.topic));
         }
-        let _origin = publication.is_from_service.then(|| Origin::Service.enter());
+        // This runs in an actor of akt's, whose calls would all be the service's.
+        let _origin = if publication.is_from_service {
+            Origin::Service.enter()
+        } else {
+            Origin::Unknown.enter()
+        };
         let mut accepted = None;
         panic::contain(|| {
             accepted = self
