@@ -40,8 +40,8 @@ impl Api {
     /// else an empty string. It does not see the calls that the route makes.
     ///
     /// Those calls come from the request's [`Caller`], also while the response's body is streamed, so
-    /// `#[on(call)]` hooks check them. To make a call as the service, use [`as_service`](crate::actor::as_service). A task that the route
-    /// spawns has no privileges, unless you wrap its future in [`Caller::scope`].
+    /// `#[on(call)]` hooks check them. To make a call as the service, use [`as_service`](super::as_service).
+    /// A task that the route spawns has no privileges, unless you wrap its future in [`Caller::scope`].
     ///
     /// The whole body is read before the handler runs, within the [`body_limit`](Self::body_limit). A handler
     /// that exceeds the [`timeout`](Self::timeout) is dropped with 504, and one that panics gets 500. A 400 with

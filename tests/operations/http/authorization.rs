@@ -449,12 +449,12 @@ fn only_a_delegate_names_its_users() {
         }
         let opened = server.post_with("/Vault/ada/open", &[ADA, "Idempotency-Key: 1"], json!({}));
         assert_eq!(opened.status, status);
-        server.stop();
 
         // A call that names nobody needs no delegate.
         let probe = client.grain::<Probe>((1, "a".into()));
         let anonymous = runtime.wait(Caller::anonymous().scope(probe.caller()));
         assert_eq!(anonymous.unwrap(), format!("-/-/{name}"));
+        server.stop();
     }
 }
 

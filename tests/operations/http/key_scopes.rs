@@ -220,8 +220,7 @@ async fn key_record_format_with_owners() {
     let records = store.scan(&entity(), b"k", b"l", 9).await.unwrap();
     let parts = records.into_iter().flat_map(|it| [it.name, it.data]);
     let written: Vec<u8> = parts.flatten().collect();
-    let golden = concat!(env!("CARGO_MANIFEST_DIR"), "/compat/owned-keys-1.bin");
-    assert_eq!(written, std::fs::read(golden).unwrap());
+    assert_eq!(written, include_bytes!("../../compat/owned-keys-1.bin"));
 }
 
 /// Returns a store with a deposit for each key, in records without an owner, as akt 0.1 wrote them.

@@ -424,7 +424,8 @@ fn only_the_apis_own_routes_have_a_caller() {
     let node = runtime.wait(node.start()).unwrap();
     let system = node.system().clone();
     let look_up = move |request: &axum::http::request::Parts| {
-        let (system, caller) = (system.clone(), authenticate(request));
+        let system = system.clone();
+        let caller = authenticate(request);
         async move {
             touch(system, "authentication").await;
             caller.ok_or_else(Problem::unauthenticated)
