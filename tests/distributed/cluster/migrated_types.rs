@@ -211,9 +211,12 @@ async fn change_that_loses_state_is_refused() {
     for (index, (release, fix)) in [
         (
             required::RELEASE,
-            "`peak` is new in `Window`; give it a `#[default]`",
+            "`peak` is new in `akt-tests.Window`; give it a `#[default]`",
         ),
-        (required_in_variant::RELEASE, "`cause` is new in `Mark`"),
+        (
+            required_in_variant::RELEASE,
+            "`cause` is new in `akt-tests.Mark`",
+        ),
         (renamed::RELEASE, r#"#[rename_from = "sum"]"#),
         (renamed_variant::RELEASE, r#"#[rename_from = "Gap"]"#),
         (other_type::RELEASE, "`string` cannot be read from `u32`"),
