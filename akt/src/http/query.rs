@@ -88,10 +88,10 @@ impl Parameter<'_> {
         };
         // Only a type's own serde code knows whether it reads a string.
         let json = if shapes.follows_serde(item, Direction::Input) {
-            self.check_depth(item)?;
+            self.check_json(item)?;
             self.spell_for_serde()
         } else if matches!(shapes.resolve(item), Shape::Json) {
-            self.check_depth(item)?;
+            self.check_json(item)?;
             self.spell_as_accepted([Spelling::Json, Spelling::Unquoted])
         } else if shapes.is_string(item) {
             self.spell(Spelling::Unquoted)
@@ -101,9 +101,11 @@ impl Parameter<'_> {
         json.map(Some)
     }
 
-    /// Refuses JSON that a body would refuse for its depth. It must not be read as a string instead.
-    fn check_depth(&self, item: &Shape) -> Result<(), Problem> {
+    /// Refuses JSON that a body would refuse. It must not be read as a string instead. A type with its own
+    /// serde code may only accept strings, so just the depth counts for it.
+    fn check_json(&self, item: &Shape) -> Result<(), Problem> {
         let name = self.argument.name.as_str();
+        let is_any_json = matches!(self.shapes.resolve(item), Shape::Json);
         for text in &self.texts {
             // Skipping a value does not recurse.
             if !text.contains(['[', '{']) || serde_json::from_str::<IgnoredAny>(text).is_err() {
@@ -113,7 +115,7 @@ impl Parameter<'_> {
                 Ok(Err(error)) if error.is_too_deep => {
                     return Err(Problem::invalid(name, error.reason));
                 }
-                Err(problem) if is_deeper_than(JSON_TEXT_DEPTH, text.as_bytes()) => {
+                Err(problem) if is_any_json || is_deeper_than(JSON_TEXT_DEPTH, text.as_bytes()) => {
                     return Err(problem);
                 }
                 _ => {}

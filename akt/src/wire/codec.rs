@@ -557,6 +557,8 @@ pub struct AlignedBuffer {
     pub(crate) sorts_maps: bool,
     /// The value starts work, like the arguments of a call, so its reader needs every field that it sets.
     pub(crate) is_input: bool,
+    /// The bytes identify the value, so they must not depend on which of its fields are set.
+    pub(crate) omits_marks: bool,
     pub(crate) causes: Causes,
     pub(crate) read_back: ReadBack,
 }
@@ -594,6 +596,7 @@ impl AlignedBuffer {
             has_coded_order: false,
             sorts_maps: false,
             is_input: false,
+            omits_marks: false,
             causes: Causes::None,
             read_back: ReadBack::Whole,
         }

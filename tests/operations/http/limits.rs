@@ -5,7 +5,7 @@ use std::iter::successors;
 use std::time::{Duration, Instant};
 
 use akt::Node;
-use akt::crdt::{Consistency, Key, LWWRegister, ORMap};
+use akt::crdt::{Consistency, Key, LWWRegister, ORMap, ORSet};
 use akt::http::Api;
 use akt::node::NodeBuilder;
 use akt::persistence::{DurableMap, MemoryStore};
@@ -20,6 +20,7 @@ use crate::ALLOCATOR;
 use crate::admin::http::{Response, escape};
 use crate::http::client::{JSON, problem};
 use crate::http::fixtures::{Server, bare, member, runtime};
+use crate::http::socket::fixtures::Page;
 
 #[message]
 struct Comment {
@@ -209,6 +210,14 @@ impl Shelf {
     }
 
     #[handler]
+    pub fn stream(&self, sample: Sample) -> Streaming<Payload> {
+        let (sender, stream) = Streaming::channel(1);
+        assert!(sender.try_send(sample.value()).is_ok());
+        sender.finish();
+        stream
+    }
+
+    #[handler]
     pub async fn insert(&mut self, value: Payload) {
         self.entries.insert(0, value).await;
     }
@@ -313,6 +322,7 @@ enum Door {
     Remote,
     RemoteKeyed,
     RemoteReply,
+    RemoteStream,
     Deploy,
     Publish,
     Crdt,
@@ -320,9 +330,10 @@ enum Door {
     KeyedBody,
     RemoteBody,
     Query,
+    Socket,
 }
 
-const DOORS: [Door; 17] = [
+const DOORS: [Door; 19] = [
     Door::State,
     Door::Keyed,
     Door::Entry,
@@ -333,6 +344,7 @@ const DOORS: [Door; 17] = [
     Door::Remote,
     Door::RemoteKeyed,
     Door::RemoteReply,
+    Door::RemoteStream,
     Door::Deploy,
     Door::Publish,
     Door::Crdt,
@@ -340,10 +352,17 @@ const DOORS: [Door; 17] = [
     Door::KeyedBody,
     Door::RemoteBody,
     Door::Query,
+    Door::Socket,
 ];
 
-/// The longest query that fits into the head of a request.
-const QUERY_BYTES: usize = 60_000;
+/// Returns JSON that fits into a query and a WebSocket message, and is too deep if the sample's is.
+fn short_json(sample: Sample) -> String {
+    let json = sample.json();
+    if json.len() < 18_000 {
+        return json;
+    }
+    nested("[", "", "]", 9000)
+}
 
 fn text(error: impl Display) -> String {
     error.to_string()
@@ -376,7 +395,7 @@ impl Cluster {
         let host = start(host.saga::<Payload>(), None);
         let other = start(bare(), Some(&host));
         let servers = [&host, &other].map(|node| {
-            let api = Api::new(node.system()).grain::<Shelf>();
+            let api = Api::new(node.system()).grain::<Shelf>().websocket();
             Server::start(&runtime, node.system(), 0, api.public())
         });
         Self {
@@ -408,9 +427,7 @@ impl Cluster {
             Door::KeyedBody => post(0, &[JSON, "Idempotency-Key: once"]),
             Door::RemoteBody => post(1, &[JSON]),
             Door::Query => {
-                // An unfinished text would be refused as malformed, so a long one is only brackets.
-                let query = Some(escape(&sample.json())).filter(|it| it.len() < QUERY_BYTES);
-                let query = query.unwrap_or_else(|| escape(&nested("[", "", "]", 9000)));
+                let query = escape(&short_json(sample));
                 let response = self.servers[0].get(&format!("/Shelf/{key}/measure?value={query}"));
                 assert_eq!(body_of(response)?, format!("\"{sample:?}\""));
                 Ok(())
@@ -452,6 +469,20 @@ impl Cluster {
                 topic.publish_acked(value).await.map_err(text)?;
             }
             Door::RemoteReply => return Ok(far.make(sample).await.map_err(text)?.sample()),
+            Door::RemoteStream => {
+                let mut stream = far.stream(sample).await.unwrap();
+                return Ok(stream.next().await.unwrap().map_err(text)?.sample());
+            }
+            Door::Socket => {
+                let mut page = Page::connect(self.servers[0].address, "ada").await;
+                let route = format!(r#""kind":"Shelf","key":"{key}","method":"keep""#);
+                let input = format!(r#""input":{{"value":{}}}"#, short_json(sample));
+                let call = format!(r#"{{"type":"call","id":1,{route},{input}}}"#);
+                let reply = page.ask(call).await;
+                if reply["type"] != "result" {
+                    return Err(reply.to_string());
+                }
+            }
             Door::Deploy => {
                 let reply = self.other.grain::<NextMirror>(0).reflect(value, 0).await;
                 return Ok(reply.map_err(text)?.sample());
@@ -609,6 +640,11 @@ fn deep_json_in_a_query_is_refused_instead_of_becoming_a_string() {
     ] {
         assert!(is_text(name, &text).unwrap_err().contains("too deeply"));
     }
+    assert!(
+        is_text("any", r#"{"a":1,"a":2}"#)
+            .unwrap_err()
+            .contains("duplicate")
+    );
     // Neither a string argument nor a text that is no JSON has a depth.
     assert_eq!(is_text("text", &array(9000)).unwrap(), "true");
     assert_eq!(is_text("any", &"[".repeat(9000)).unwrap(), "true");
@@ -641,4 +677,34 @@ fn crdt_refuses_a_value_that_would_not_read_back() {
         set("c", Rating::Average(4.5)),
         Ok(Rating::Average(4.5))
     ));
+}
+
+#[test]
+fn crdt_finds_an_element_that_an_earlier_type_wrote() {
+    #[message(name = "Tag")]
+    #[derive(PartialEq, Eq, PartialOrd, Ord)]
+    struct OldTag {
+        color: Option<u8>,
+    }
+
+    #[message(name = "Tag")]
+    #[derive(PartialEq, Eq, PartialOrd, Ord)]
+    struct Tag {
+        color: Option<u8>,
+        icon: Option<u8>,
+    }
+
+    let cluster = Cluster::start();
+    let data = cluster.host.replicator().unwrap();
+    let color = Some(7);
+    let old = Key::<ORSet<OldTag>>::new("tags");
+    let insert = data.update(&old, Consistency::Local, |set| {
+        set.insert(&OldTag { color })
+    });
+    assert!(cluster.wait(insert).unwrap());
+
+    let new = Key::<ORSet<Tag>>::new("tags");
+    let tag = Tag { color, icon: None };
+    let remove = data.update(&new, Consistency::Local, |set| set.remove(&tag));
+    assert!(cluster.wait(remove).unwrap());
 }

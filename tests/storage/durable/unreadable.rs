@@ -230,7 +230,7 @@ fn delivery_queue_refuses_the_message() {
         let error = FileQueue::<Reading>::storable(&reading).unwrap_err();
         let error = error.to_string();
         assert!(
-            error.contains("cannot read") || error.contains("JSON cannot represent"),
+            error.contains("nested too deeply") || error.contains("JSON cannot represent"),
             "{error}"
         );
     }

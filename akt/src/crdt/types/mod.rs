@@ -125,6 +125,8 @@ impl<T: Crdt> Replicated<'_, T> {
     /// is refused, because it would make its whole key unreadable.
     fn encode(&self, value: &impl Wire) -> AlignedBuffer {
         let mut out = AlignedBuffer::new().with_purpose(Purpose::Storage);
+        // An element's bytes are its path, which must equal what `Crdt::reencode` writes.
+        out.omits_marks = true;
         if let Err(error) = value.encode_named(None, &mut out) {
             self.transaction.fail(error.into());
         }

@@ -35,6 +35,7 @@ impl Marking {
     pub(super) fn of(out: &AlignedBuffer, arguments: Option<&Arguments>) -> Self {
         let is_call = arguments.is_some_and(|arguments| arguments.is_of_handler);
         match out.purpose() {
+            _ if out.omits_marks => Self::Off,
             Purpose::Transfer | Purpose::Storage if out.is_input => Self::All,
             Purpose::Transfer if is_call => Self::All,
             Purpose::Storage => Self::Optional,
