@@ -10,7 +10,7 @@ impl ::akt::__private::Coded for Note {
     type Codec = ::akt::__private::Probed<
         ::akt::__private::Json,
         { ::akt::__private::probe!(HAS_EQ, Note) },
-        false,
+        true,
     >;
 }
 #[automatically_derived]

@@ -131,6 +131,15 @@ const _: () = {
         }
     }
 };
+const _: () = {
+    use ::akt::__private::for_derives as serde;
+    #[serde]
+    const _: () = {
+        ::core::compile_error! {
+            "serde would not read the former names in `Transfer`\n\nhelp: move `#[message]` above the derives\nsee:  akt::docs::errors#akt0095"
+        }
+    };
+};
 #[automatically_derived]
 impl ::akt::__private::Schema for Transfer {
     const VERSION: ::core::primitive::u32 = 3;
@@ -422,6 +431,15 @@ const _: () = {
             <Kind as ::akt::__private::ArchivedOrd<'_, Self>>::order(self, other)
         }
     }
+};
+const _: () = {
+    use ::akt::__private::for_derives as serde;
+    #[serde]
+    const _: () = {
+        ::core::compile_error! {
+            "serde would not read the former names in `Kind`\n\nhelp: move `#[message]` above the derives\nsee:  akt::docs::errors#akt0095"
+        }
+    };
 };
 #[automatically_derived]
 impl ::akt::__private::Schema for Kind {

@@ -3,7 +3,7 @@
 struct Credentials {
     #[serde(default, skip_serializing)]
     password_hash: String,
-    #[cfg_attr(feature = "roles", serde(skip_deserializing))]
+    #[serde(skip_deserializing)]
     role: String,
     #[serde(skip)]
     cache: u8,
