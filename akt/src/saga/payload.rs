@@ -31,7 +31,7 @@ impl Payload {
             // Only the text of an error is sent, so `into_stored` reports an oversized value.
             format::encode_any_size(&mut |out| {
                 out.sorts_maps = true;
-                out.is_input = true;
+                out.marking = Some(crate::wire::Marking::All);
                 value.encode_named(None, out)
             })
         });

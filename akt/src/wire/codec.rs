@@ -555,10 +555,8 @@ pub struct AlignedBuffer {
     pub(crate) has_coded_order: bool,
     /// Sorts maps and sets for any purpose, so that equal values have equal bytes.
     pub(crate) sorts_maps: bool,
-    /// The value starts work, like the arguments of a call, so its reader needs every field that it sets.
-    pub(crate) is_input: bool,
-    /// The bytes identify the value, so they must not depend on which of its fields are set.
-    pub(crate) omits_marks: bool,
+    /// Replaces the marking that follows from the purpose.
+    pub(crate) marking: Option<super::Marking>,
     pub(crate) causes: Causes,
     pub(crate) read_back: ReadBack,
 }
@@ -595,8 +593,7 @@ impl AlignedBuffer {
             purpose: Purpose::Transfer,
             has_coded_order: false,
             sorts_maps: false,
-            is_input: false,
-            omits_marks: false,
+            marking: None,
             causes: Causes::None,
             read_back: ReadBack::Whole,
         }

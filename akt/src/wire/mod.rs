@@ -80,7 +80,6 @@ pub(crate) use key_shape::KeyLabel;
 pub(crate) use key_shape::key_conflict;
 #[cfg(feature = "persistence")]
 pub(crate) use named::FieldUsage;
-pub(crate) use named::SetArguments;
 #[cfg(feature = "saga")]
 pub(crate) use named::Unmarked;
 pub(crate) use named::differences;
@@ -97,6 +96,7 @@ pub(crate) use named::{
     Dropped, UnknownFields, equal_but_for_marks, read_metadata, read_noting_missing,
     write_with_metadata,
 };
+pub(crate) use named::{Marking, SetArguments};
 pub(crate) use redaction::may_show_redacted;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use schema::Member;

@@ -106,3 +106,33 @@ async fn values_under_old_and_new_keys_are_merged() -> Result<(), CrdtError> {
     );
     Ok(())
 }
+
+#[message(name = "test.Item")]
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Newer {
+    id: u64,
+    color: Option<u8>,
+    size: Option<u8>,
+}
+
+#[tokio::test]
+async fn element_with_a_set_field_is_found_by_another_version() -> Result<(), CrdtError> {
+    let data = start().await;
+    let red = New {
+        id: 1,
+        color: Some(7),
+    };
+    let old_key = Key::<ORSet<New>>::new("set");
+    data.update(&old_key, Local, |set| set.insert(&red)).await?;
+
+    let red = Newer {
+        id: 1,
+        color: Some(7),
+        size: None,
+    };
+    let key = Key::<ORSet<Newer>>::new("set");
+    assert!(data.read(&key, Local, |set| set.contains(&red)).await?);
+    assert!(data.update(&key, Local, |set| set.remove(&red)).await?);
+    assert!(data.get(&old_key, Local).await?.is_empty());
+    Ok(())
+}

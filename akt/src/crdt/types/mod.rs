@@ -125,8 +125,8 @@ impl<T: Crdt> Replicated<'_, T> {
     /// is refused, because it would make its whole key unreadable.
     fn encode(&self, value: &impl Wire) -> AlignedBuffer {
         let mut out = AlignedBuffer::new().with_purpose(Purpose::Storage);
-        // An element's bytes are its path, which must equal what `Crdt::reencode` writes.
-        out.omits_marks = true;
+        // The bytes of an element or key are its path, which must be the same in every release.
+        out.marking = Some(crate::wire::Marking::Off);
         if let Err(error) = value.encode_named(None, &mut out) {
             self.transaction.fail(error.into());
         }

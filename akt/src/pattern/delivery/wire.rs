@@ -9,9 +9,9 @@ use rkyv::{Archive, Place, Serialize};
 use crate::base::panic::Contained;
 use crate::pattern::delivery::{Delivery, DeliveryId};
 use crate::wire::{
-    AlignedBuffer, ArchivedCoded, CodecError, Coded, CodedResolver, MessageCodec, NamedError,
-    NamedReader, NamedWriter, Purpose, Schema, SchemaWriter, Wire, put_coded, put_comparable_bytes,
-    resolve_coded, serialize_coded, take_coded,
+    AlignedBuffer, ArchivedCoded, CodecError, Coded, CodedResolver, Marking, MessageCodec,
+    NamedError, NamedReader, NamedWriter, Purpose, Schema, SchemaWriter, Wire, put_coded,
+    put_comparable_bytes, resolve_coded, serialize_coded, take_coded,
 };
 
 /// The producer, log, sequence number, attempt and message.
@@ -22,14 +22,13 @@ type Parts = (String, u64, u64, u32, Vec<u8>);
 pub struct DeliveryCodec;
 
 impl DeliveryCodec {
-    /// With `is_input`, a consumer can tell which fields the message sets.
     fn write<M: Schema + Sync>(
         delivery: &Delivery<M>,
-        is_input: bool,
+        marking: Marking,
         out: &mut Vec<u8>,
     ) -> Result<(), CodecError> {
         let mut buffer = AlignedBuffer::new();
-        buffer.is_input = is_input;
+        buffer.marking = Some(marking);
         let id = delivery.id();
         M::encode_named(delivery, None, &mut buffer)?;
         let parts: Parts = (
@@ -50,13 +49,13 @@ impl<M: Schema + Sync> MessageCodec<Delivery<M>> for DeliveryCodec {
     const NAME: &'static str = "delivery";
 
     fn encode(delivery: &Delivery<M>, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        Self::write(delivery, true, out)
+        Self::write(delivery, Marking::All, out)
     }
 
     /// Stored idempotency keys have hashes of messages without marks.
     fn put_comparable(delivery: &Delivery<M>, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {
         let mut encoded = Vec::new();
-        Self::write(delivery, false, &mut encoded)?;
+        Self::write(delivery, Marking::Off, &mut encoded)?;
         put_comparable_bytes(encoded, out);
         Ok(())
     }

@@ -194,7 +194,7 @@ impl<A: Spawnable> IntoFuture for RemoteSpawn<A> {
         Box::pin(async move {
             let (nodes, parent) = self.target?;
             let mut args = AlignedBuffer::new();
-            args.is_input = true;
+            args.marking = Some(crate::wire::Marking::All);
             self.remote
                 .within(|| self.args.encode_named(None, &mut args))
                 .map_err(|error| OperationError::Arguments(error.to_string()))?;

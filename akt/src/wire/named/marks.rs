@@ -21,26 +21,24 @@ pub(super) fn split_length(mut length: [u8; 4]) -> (usize, bool) {
 
 /// The fields that a writer marks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Marking {
+pub(crate) enum Marking {
     /// None, as in a reply. Values that are compared as bytes need this, since a default can change.
     Off,
     /// Those that differ from their default. A field that is added to a stored type needs a default, so a
     /// stored value that outlives a required field has met a release that removed it.
     Optional,
-    /// Also those without a default.
+    /// Also those without a default. This is for a value that starts work, like the arguments of a call.
     All,
 }
 
 impl Marking {
     pub(super) fn of(out: &AlignedBuffer, arguments: Option<&Arguments>) -> Self {
         let is_call = arguments.is_some_and(|arguments| arguments.is_of_handler);
-        match out.purpose() {
-            _ if out.omits_marks => Self::Off,
-            Purpose::Transfer | Purpose::Storage if out.is_input => Self::All,
+        out.marking.unwrap_or(match out.purpose() {
             Purpose::Transfer if is_call => Self::All,
             Purpose::Storage => Self::Optional,
             _ => Self::Off,
-        }
+        })
     }
 }
 

@@ -57,6 +57,7 @@ use core::fmt;
 pub use default::{BorrowedDefault, FromText, text};
 #[cfg(feature = "persistence")]
 pub(crate) use dropped::FieldUsage;
+pub(crate) use marks::Marking;
 #[cfg(feature = "saga")]
 pub(crate) use marks::Unmarked;
 #[cfg(feature = "persistence")]
