@@ -164,10 +164,10 @@ fn outcome(response: Response) -> String {
 const CHANGES: &str = r#"
     old echo   {"value":{"Add":{"a":1}}}               {"Add":{"a":1,"b":null}} {"Add":{"a":1}}
     new echo   {"value":{"Add":{"a":1}}}               {"Add":{"a":1}}          {"Add":{"a":1,"b":null}}
-    new echo   {"value":{"Add":{"a":1,"b":2}}}         400                      {"Add":{"a":1,"b":null}}
+    new echo   {"value":{"Add":{"a":1,"b":2}}}         400                      503
     old echo   {"value":{"AddRequired":{"a":1}}}       400                      500
-    new echo   {"value":{"AddRequired":{"a":1,"b":2}}} 400                      500
-    old echo   {"value":{"Remove":{"a":1,"b":2}}}      400                      500
+    new echo   {"value":{"AddRequired":{"a":1,"b":2}}} 400                      503
+    old echo   {"value":{"Remove":{"a":1,"b":2}}}      400                      503
     new echo   {"value":{"Remove":{"a":1}}}            400                      500
     old echo   {"value":{"Drop":{"a":1,"gone":2}}}     400                      500
     new echo   {"value":{"Drop":{"a":1}}}              400                      500

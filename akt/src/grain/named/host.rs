@@ -22,7 +22,7 @@ use crate::cluster::control::state::{NameSpec, Op, Rejection};
 use crate::dispatch::task;
 use crate::remote::{ActorKind, NAMED, NodeId, OperationError, Request, Spawnable, hash_of};
 use crate::system::ActorSystem;
-use crate::wire::{KindId, MethodId, Wire};
+use crate::wire::{KindId, MethodId};
 
 /// A stop that takes longer is written to the control log before it ends, to survive a crash.
 const QUICK_STOP: Duration = Duration::from_millis(50);
@@ -52,8 +52,8 @@ impl ActorKinds {
     pub(in crate::grain) fn insert<A: Spawnable>(&mut self, kind: ActorKind<A>) {
         let start: Box<Start> = Box::new(move |directory, args, named| {
             let args = directory
-                .within(|| A::Args::decode_named(args, None))
-                .map_err(|error| OperationError::Arguments(error.to_string()))?;
+                .within(|| crate::wire::differences::decode_input::<A::Args>(args))
+                .map_err(OperationError::Arguments)?;
             let mut spawn = kind.prepare(directory.router.system(), None, args);
             if let Some((name, grant)) = named {
                 spawn = spawn.name(name).grant(Some(grant));

@@ -118,6 +118,7 @@ impl<A: Spawnable> ClusterSpawn<A> {
     }
 
     fn encode(&self, mut buffer: AlignedBuffer) -> Result<Bytes, OperationError> {
+        buffer.marking = Some(crate::wire::Marking::All);
         let encode = || self.args.encode_named(None, &mut buffer);
         let encoded = match &self.spawner {
             Spawner::Member(directory) => directory.within(encode),

@@ -18,7 +18,7 @@ use crate::remote::Remote;
 use crate::remote::ops::OperationError;
 use crate::system::ActorSystem;
 use crate::wire::Wire;
-use crate::wire::differences::SkippedSetField;
+use crate::wire::differences::decode_input;
 
 /// A remote actor that can be spawned from another node.
 pub trait Spawnable: Actor<Remoting = RemoteYes> {
@@ -118,15 +118,9 @@ impl Remote {
     pub fn register<A: Spawnable>(&self, kind: ActorKind<A>) {
         let start =
             move |remote: &Self, parent: Option<&mut Ctx>, name: Option<String>, args: &[u8]| {
-                let search = SkippedSetField::search();
                 let args = remote
-                    .within(|| A::Args::decode_named(args, None))
-                    .map_err(|error| OperationError::Arguments(error.to_string()))?;
-                if let Some(field) = search.finish() {
-                    let reason =
-                        format!("they set the field `{field}`, which the host does not know");
-                    return Err(OperationError::Arguments(reason));
-                }
+                    .within(|| decode_input::<A::Args>(args))
+                    .map_err(OperationError::Arguments)?;
                 crate::wire::check_input(&args, None)
                     .map_err(|refusal| OperationError::Arguments(refusal.to_string()))?;
                 let mut spawn = kind.prepare(remote.core.system(), parent, args);

@@ -97,6 +97,18 @@ impl Drop for SkippedSetField {
     }
 }
 
+/// Decodes the arguments of a spawn. Fails if they set a field that `T` lacks.
+pub(crate) fn decode_input<T: crate::wire::Wire>(bytes: &[u8]) -> Result<T, String> {
+    let search = SkippedSetField::search();
+    let value = T::decode_named(bytes, None).map_err(|error| error.to_string())?;
+    match search.finish() {
+        Some(field) => Err(format!(
+            "they set the field `{field}`, which the host does not know"
+        )),
+        None => Ok(value),
+    }
+}
+
 /// Holds the enclosing report while another is current, and restores it even after a panic.
 struct Scope<'a> {
     own: &'a mut Differences,
