@@ -62,6 +62,8 @@ pub enum Place {
     SagaInput,
     State,
     Entry,
+    /// An entry that is removed, and inserted again.
+    ReinsertedEntry,
 }
 
 #[message]
@@ -246,6 +248,7 @@ macro_rules! release {
                         Place::Reminder => ctx.reminder("r").once(secs(600), |me| me.run(Some(value))),
                         Place::Task => ctx.start_task_after("t", secs(600), Work(value)),
                         Place::Entry => _ = self.entries.insert(0, value).await,
+                        Place::ReinsertedEntry => _ = self.entries.insert(1, value).await,
                         Place::State | Place::SagaInput => self.value = Some(value),
                     }
                 }
@@ -269,11 +272,16 @@ macro_rules! release {
                         value.edit(edit);
                         self.entries.insert(0, value).await;
                     }
+                    if let Some(mut value) = self.entries.remove(&1).await {
+                        value.edit(edit);
+                        self.entries.insert(1, value).await;
+                    }
                 }
 
                 #[handler]
                 pub async fn value(&self) -> Option<Outer> {
-                    self.entries.get(&0).await.or(self.value.clone())
+                    let entry = self.entries.range(.., 1).await.pop();
+                    entry.map(|(_, value)| value).or(self.value.clone())
                 }
 
                 #[handler]
@@ -467,7 +475,7 @@ fn is_ambiguous(case: &Case, edit: Edit) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn write_keeps_a_set_field_or_is_refused() {
-    for place in [Place::State, Place::Entry] {
+    for place in [Place::State, Place::Entry, Place::ReinsertedEntry] {
         for edit in [Edit::Count, Edit::Id] {
             let mut cases = cases();
             let mut world = World::with(place, &cases).await;

@@ -214,10 +214,10 @@ pub async fn check_rollback(store: &(impl Into<akt::persistence::StoreSource> + 
             if let Some(old::Payment::Card { item }) = &mut cart.payment {
                 item.0 += 100;
             }
-            cart.list.insert(0, old::Item(round));
+            cart.list.insert(0, old::Item(50 + round));
             cart.map.values_mut().for_each(|item| item.0 += 100);
             cart.keys.values_mut().for_each(|value| *value += 100);
-            cart.set.insert(old::Item(100 + round));
+            cart.set.insert(old::Item(500 + round));
         };
         cart.edit(Box::new(change)).await.unwrap();
     }
@@ -229,7 +229,7 @@ pub async fn check_rollback(store: &(impl Into<akt::persistence::StoreSource> + 
         assert_eq!(cart.boxed, Some(Box::new(new::Item(202, 12))));
         assert_eq!(cart.pair.1, new::Item(203, 13));
         assert_eq!(cart.payment, card(new::Item(204, 14), 15));
-        assert_eq!(cart.list, items(&[(1, 0), (0, 0), (5, 16), (6, 17)]));
+        assert_eq!(cart.list, items(&[(51, 0), (50, 0), (5, 16), (6, 17)]));
         assert!((0..20_u32).all(|key| cart.map[&i64::from(key)] == new::Item(200, key + 1)));
         assert_eq!(cart.keys, HashMap::from([(new::Item(7, 18), 200)]));
         assert!((0..20_u32).all(|id| cart.set.contains(&new::Item(id, id + 1))));
@@ -351,6 +351,22 @@ async fn move_is_refused_only_if_it_is_ambiguous() {
         assert_eq!(cart.map, HashMap::from([(1, new::Item(1, 20))]));
     })
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn value_that_is_moved_out_and_replaced_is_refused_only_if_a_field_is_set() {
+    let changes: [fn(&mut old::Cart); 3] = [
+        |cart| cart.list.push(std::mem::take(&mut cart.item)),
+        |cart| std::mem::swap(&mut cart.item, &mut cart.pair.1),
+        |cart| cart.boxed = Some(Box::new(std::mem::replace(&mut cart.item, old::Item(9)))),
+    ];
+    for change in changes {
+        for (extra, expected) in [(10, None), (0, Some(0))] {
+            let store = MemoryStore::new();
+            new::edit(&store, move |cart| cart.first = new::Item(1, extra)).await;
+            assert_eq!(old::try_edit(&store, change).await, expected);
+        }
+    }
 }
 
 #[tokio::test(start_paused = true)]

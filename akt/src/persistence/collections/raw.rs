@@ -60,6 +60,8 @@ pub(super) struct Contents {
 struct Change {
     /// `None` removes the entry.
     value: Option<Bytes>,
+    /// The value that the running step has removed. One that it puts back keeps the unknown fields.
+    removed: Option<Bytes>,
     /// The step that has taken the change.
     step: Option<StepNumber>,
 }
@@ -106,7 +108,14 @@ impl Contents {
     /// Records a change. The caller must update the length and the cache.
     pub(super) fn stage(&mut self, key: Bytes, value: Option<Bytes>) {
         self.staged.insert(key.clone());
-        self.changes.insert(key, Change { value, step: None });
+        self.changes.insert(
+            key,
+            Change {
+                value,
+                removed: None,
+                step: None,
+            },
+        );
     }
 
     pub(super) fn staged(&self) -> impl ExactSizeIterator<Item = KeyState> {
@@ -199,6 +208,18 @@ impl RawCollection {
         contents.stage(key, None);
     }
 
+    /// Like [`remove`](Self::remove), but remembers the entry's `value` until the step ends.
+    pub(super) fn remove_value(&self, key: &Bytes, value: Bytes) {
+        self.remove(key.clone());
+        if let Some(change) = self.0.lock().changes.get_mut(key) {
+            change.removed = Some(value);
+        }
+    }
+
+    pub(super) fn removed_value(&self, key: &Bytes) -> Option<Bytes> {
+        self.0.lock().changes.get(key)?.removed.clone()
+    }
+
     pub(super) async fn remove_range(&self, range: KeyRange) -> usize {
         let entries = Box::pin(self.read(range.without_values())).await;
         let count = entries.len();
@@ -269,6 +290,7 @@ impl RawCollection {
         }
         for key in std::mem::take(&mut contents.staged) {
             if let Some(change) = contents.changes.get_mut(&key) {
+                change.removed = None;
                 change.step = Some(step);
             }
         }

@@ -95,8 +95,10 @@ pub(super) async fn replace<V: EntryValue>(
 ) -> Option<V> {
     let mut new = encode(value);
     let mut previous = None;
-    if let Some(old) = old {
-        previous = Some(or_cancel(decode::<V>(&old)).await);
+    if let Some(old) = &old {
+        previous = Some(or_cancel(decode::<V>(old)).await);
+    }
+    if let Some(old) = old.or_else(|| raw.removed_value(&key)) {
         new = new.and_then(|new| keep_unknown_fields::<V::Stored>(&old, new));
     }
     raw.insert(key, new, previous.is_none());
@@ -104,8 +106,9 @@ pub(super) async fn replace<V: EntryValue>(
 }
 
 pub(super) async fn remove<V: EntryValue>(raw: &RawCollection, key: Bytes) -> Option<V> {
-    let previous = get(raw, &key).await?;
-    raw.remove(key);
+    let stored = raw.get(&key).await?;
+    let previous = or_cancel(decode(&stored)).await;
+    raw.remove_value(&key, stored);
     Some(previous)
 }
 

@@ -16,6 +16,8 @@ pub(super) struct Merger {
     pub(super) dropped: Dropped,
     /// The nodes of the values that are no longer where they were.
     pub(super) removed: Vec<Node>,
+    /// The nodes of the values that have changed, and so may have been moved out and replaced.
+    pub(super) changed: Vec<Node>,
     pub(super) moves: Moves,
 }
 
@@ -87,6 +89,9 @@ impl Merger {
         likeness: Likeness,
         out: &mut Vec<u8>,
     ) -> Option<Node> {
+        if old.likeness != Some(likeness) && old.unknown.iter().any(|field| field.value.is_set) {
+            self.changed.push(old.without_parts());
+        }
         // A field under a former name of a known one is stale, and a rollback would read it.
         let is_known = |names: &str| new.fields.iter().any(|field| meet(field.names, names));
         old.unknown.retain(|field| !is_known(&field.names));

@@ -186,14 +186,14 @@ impl UnknownFields {
             out.truncate(start);
             let mut merger = Merger {
                 dropped: self.dropped.clone(),
-                removed: Vec::new(),
                 moves,
+                ..Merger::default()
             };
             let root = merger.merge(self.root.clone(), value, out);
             (root, merger)
         };
         let (root, first) = pass(Moves::default());
-        let moves = Moves::find(first.removed, &self.known, value);
+        let moves = Moves::find(first.removed, first.changed, &self.known, value);
         if moves.is_empty() {
             return (root, first.dropped);
         }
@@ -209,15 +209,6 @@ impl Node {
             Self::Record(record) => record.likeness,
             _ => None,
         }
-    }
-
-    /// Returns the node of a struct or variant with only its own unknown fields.
-    fn without_parts(&self) -> Option<Self> {
-        let Self::Record(mut record) = self.clone() else {
-            return None;
-        };
-        record.nested.clear();
-        Some(Self::Record(record))
     }
 
     fn is_other_variant(&self, value: &Value<'_>) -> bool {
@@ -347,6 +338,16 @@ impl Collector {
 }
 
 impl RecordNode {
+    /// Returns a node with only the value's own unknown fields.
+    fn without_parts(&self) -> Node {
+        Node::Record(Self {
+            variant: self.variant.clone(),
+            unknown: self.unknown.clone(),
+            nested: Vec::new(),
+            ..*self
+        })
+    }
+
     fn empty(record: &Record<'_>) -> Self {
         Self {
             version: record.version,

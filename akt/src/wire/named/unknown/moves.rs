@@ -16,7 +16,7 @@ use crate::wire::named::value::{Field, Record, Value};
 pub(super) struct Moves {
     /// The values that have moved, by their digest.
     unchanged: HashMap<Digest, Move>,
-    /// The nodes of the values that may have moved and changed, without those of their parts.
+    /// The nodes of the values that may or may not have moved, without those of their parts.
     ambiguous: Vec<Node>,
 }
 
@@ -56,45 +56,52 @@ struct Move {
 
 impl Moves {
     /// `before` and `after` are the whole value, without unknown fields.
-    pub(super) fn find(mut removed: Vec<Node>, before: &[u8], after: &[u8]) -> Self {
+    pub(super) fn find(
+        mut removed: Vec<Node>,
+        changed: Vec<Node>,
+        before: &[u8],
+        after: &[u8],
+    ) -> Self {
         let mut moves = Self::default();
-        if removed.is_empty() {
+        if removed.is_empty() && changed.is_empty() {
             return moves;
         }
         let before = count_records(before);
         let after = count_records(after);
+        // Counts the values with `digest` that are new, given that `left` of them have left their places.
+        let appeared = |digest: Digest, left: usize| {
+            let count = |counts: &HashMap<Digest, usize>| counts.get(&digest).map_or(0, |n| *n);
+            count(&after).saturating_sub(count(&before).saturating_sub(left))
+        };
+
+        // After `mem::replace` the fields belong to the new place, but after a copy and a change to both.
+        for (likeness, sources) in group(changed, &mut removed) {
+            if appeared(likeness.whole, sources.len()) > 0 {
+                moves.ambiguous.extend(sources);
+            }
+        }
 
         // A value that has moved takes its parts along, so outer values come first.
         while !removed.is_empty() {
-            let mut equal: HashMap<Likeness, Vec<Node>> = HashMap::new();
-            for node in core::mem::take(&mut removed) {
-                match node.likeness() {
-                    Some(likeness) => equal.entry(likeness).or_default().push(node),
-                    None => removed.extend(node.into_parts()),
-                }
-            }
-            for (likeness, sources) in equal {
-                let appeared = |digest: Digest| {
-                    let count =
-                        |counts: &HashMap<Digest, usize>| counts.get(&digest).map_or(0, |n| *n);
-                    count(&after).saturating_sub(count(&before).saturating_sub(sources.len()))
-                };
-                let targets = appeared(likeness.whole);
-                if targets == 0 {
-                    if appeared(likeness.first_field) > 0 {
-                        moves
-                            .ambiguous
-                            .extend(sources.iter().filter_map(Node::without_parts));
-                    }
-                    removed.extend(sources.into_iter().flat_map(Node::into_parts));
+            let outermost = core::mem::take(&mut removed);
+            for (likeness, sources) in group(outermost, &mut removed) {
+                let targets = appeared(likeness.whole, sources.len());
+                if targets > 0 {
+                    let found = moves.unchanged.entry(likeness.whole).or_insert(Move {
+                        sources: Vec::new(),
+                        targets,
+                        adoptions: 0,
+                    });
+                    found.sources.extend(sources);
                     continue;
                 }
-                let found = moves.unchanged.entry(likeness.whole).or_insert(Move {
-                    sources: Vec::new(),
-                    targets,
-                    adoptions: 0,
-                });
-                found.sources.extend(sources);
+                let may_have_changed = appeared(likeness.first_field, sources.len()) > 0;
+                for source in sources {
+                    if may_have_changed && let Node::Record(record) = &source {
+                        moves.ambiguous.push(record.without_parts());
+                    }
+                    removed.extend(source.into_parts());
+                }
             }
         }
         moves
@@ -122,6 +129,18 @@ impl Moves {
             }
         }
     }
+}
+
+/// Groups the nodes of equal structs and variants. The parts of any other node are added to `parts`.
+fn group(nodes: Vec<Node>, parts: &mut Vec<Node>) -> HashMap<Likeness, Vec<Node>> {
+    let mut equal: HashMap<Likeness, Vec<Node>> = HashMap::new();
+    for node in nodes {
+        match node.likeness() {
+            Some(likeness) => equal.entry(likeness).or_default().push(node),
+            None => parts.extend(node.into_parts()),
+        }
+    }
+    equal
 }
 
 /// Counts both digests of each struct and variant in a value, at any depth.
