@@ -121,7 +121,7 @@ pub(crate) fn block(
 }
 
 /// Returns `true` if the tokens contain `.caller()`, at any depth.
-fn calls_caller(tokens: TokenStream) -> bool {
+pub(crate) fn calls_caller(tokens: TokenStream) -> bool {
     let tokens = Vec::from_iter(tokens);
     let is_here = tokens.windows(3).any(|window| {
         matches!(

@@ -120,4 +120,4 @@ pub use task::{
     TaskResult,
 };
 #[cfg(feature = "persistence")]
-pub use transaction::{CallError, Calls, Transaction, TransactionError};
+pub use transaction::{CallError, Calls, Transaction, TransactionError, TransactionFuture};

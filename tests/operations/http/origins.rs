@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use akt::Node;
-use akt::actor::{CallInfo, Caller, MessageContext, SendFault, as_service};
+use akt::actor::{CallInfo, Caller, DeadLetter, MessageContext, SendFault, as_service};
 use akt::grain::{Finished, Task, TaskContext};
 use akt::http::{Api, Problem};
 use akt::node::NodeBuilder;
@@ -77,17 +77,26 @@ impl Witness {
     }
 }
 
-/// Has no hook, and reads the caller in its handler.
+/// Has no hook, and reads the caller in a part of its handlers.
 #[grain(key = String, name = "Reader")]
 #[derive(Default)]
 struct Reader;
 
-#[handlers]
-impl Reader {
-    #[handler]
-    pub async fn pass_on(&self, ctx: &Ctx<Self>) {
-        let witness = ctx.grain::<Witness>(ctx.key().clone());
-        ctx.caller().scope(witness.touch()).await.unwrap();
+#[handlers(parts(passing::Passing))]
+impl Reader {}
+
+mod passing {
+    use akt::prelude::*;
+
+    use super::{Reader, Witness};
+
+    #[handlers(part = Passing)]
+    impl Reader {
+        #[handler]
+        pub async fn pass_on(&self, ctx: &Ctx<Self>) {
+            let witness = ctx.grain::<Witness>(ctx.key().clone());
+            ctx.caller().scope(witness.touch()).await.unwrap();
+        }
     }
 }
 
@@ -291,6 +300,32 @@ async fn event_of_the_application_comes_from_its_publisher() {
     }
 }
 
+#[actor]
+struct Mourner;
+
+#[handlers]
+impl Mourner {
+    #[handler(message)]
+    pub fn hear(&self, _letter: DeadLetter, ctx: &Ctx<Self>) {
+        Seen::note(&ctx.system(), "dead letter", &ctx.caller());
+    }
+}
+
+#[tokio::test]
+async fn event_of_akt_comes_from_the_service_whoever_has_caused_it() {
+    let seen = Seen::default();
+    let node = node(&seen, &MemoryStore::new()).start().await.unwrap();
+    let mourner = node.system().spawn(Mourner).await.unwrap();
+    let events = node.system().events();
+    let _subscription = events.subscribe_actor::<DeadLetter>(mourner.recipient());
+    let gone = node.system().spawn(Plain).await.unwrap();
+    gone.stop();
+    gone.stopped().await;
+    let tell = async { gone.is_trusted().tell().is_err() };
+    assert!(Caller::new("ada").scope(tell).await);
+    assert_eq!(seen.caller("dead letter").await, "service");
+}
+
 async fn touch(system: ActorSystem, label: &str) {
     let witness = system.grain::<Witness>(label.to_owned());
     witness.touch().await.unwrap();
@@ -317,6 +352,8 @@ impl Worker {
         witness("gated ask").touch().await.unwrap();
         ctx.send_durable(witness("durable send").touch());
         ctx.pipe(touch(system.clone(), "pipe")).then(|_, _, _| {});
+        ctx.pipe(async {})
+            .tell(|me, _| me.note("result of a pipe".into()));
         ctx.timer("timer").after(SOON, |me| me.note("timer".into()));
         ctx.reminder("reminder")
             .once(SOON, |me| me.note("reminder".into()));
@@ -396,6 +433,7 @@ async fn work_that_akt_runs_is_the_services_whoever_has_started_it() {
         "gated ask",
         "durable send",
         "pipe",
+        "result of a pipe",
         "timer",
         "reminder",
         "attached stream",

@@ -66,7 +66,6 @@ async fn every_kind_of_call_keeps_its_caller() {
         ticket.viewer().expires_in(LONG).into_future(),
         ticket.viewer().idempotency_key(keys.next().unwrap()),
         node.transaction(vec![ticket.viewer()]),
-        node.transaction(vec![ticket.viewer()]).into_future(),
     );
 }
 

@@ -408,9 +408,7 @@ async fn stored_replies_go_only_to_their_caller() {
     let (_, node, [a, b]) = bank().await;
     let read_as = |caller: Caller| {
         let read = node.transaction((a.get(), b.get())).idempotency_key("k");
-        MessageContext::new()
-            .with_caller(caller)
-            .scope(read.into_future())
+        MessageContext::new().with_caller(caller).scope(read)
     };
     assert_eq!(read_as(Caller::new("ada")).await, Ok((10, 0)));
     a.add(1).await.unwrap();
@@ -559,7 +557,7 @@ async fn clients_and_nodes_are_authorized_at_every_grain() {
     let all = wallets::<40>(&second);
     let ada = MessageContext::new().with_caller(Caller::new("ada"));
     let users = second.transaction(all.iter().map(|one| one.user()).collect::<Vec<_>>());
-    let users = ada.scope(users.into_future()).await.unwrap();
+    let users = ada.scope(users).await.unwrap();
     assert_eq!(users, vec![Some("ada".to_owned()); 40]);
     assert!(first.grains().count() > 0 && second.grains().count() > 0);
 

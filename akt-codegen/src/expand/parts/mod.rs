@@ -22,6 +22,7 @@ use crate::model::handlers::Handlers;
 use crate::model::parts::{Collection, ListedPart};
 use crate::parse::attributes::if_none;
 use crate::parse::contract::macro_name;
+use crate::parse::handlers::calls_caller;
 use crate::parse::impl_block::{self, ImplBlock, Item, RawMethod};
 use crate::parse::message::regrouped;
 use crate::span::{around, at};
@@ -135,6 +136,8 @@ fn input(collection: &Collection) -> TokenStream {
 /// Returns the methods of a block with empty bodies. `change` is applied to handlers and hooks.
 fn signatures(item: &TokenStream, mut change: impl FnMut(&mut RawMethod)) -> TokenStream {
     let items = syn::parse2::<ImplBlock>(item.clone()).map(|block| block.items);
+    // The bodies are never compiled. The joined block must still show that the actor reads its caller.
+    let body = calls_caller(item.clone()).then(|| quote!(ctx.caller()));
     let mut signatures = TokenStream::new();
     for item in items.unwrap_or_default() {
         let Item::Method(mut method) = item else {
@@ -148,11 +151,11 @@ fn signatures(item: &TokenStream, mut change: impl FnMut(&mut RawMethod)) -> Tok
                 signature,
                 ..
             } = *method;
-            signatures.extend(quote!(#(#attributes)* #vis #signature {}));
+            signatures.extend(quote!(#(#attributes)* #vis #signature { #body }));
         } else if method.signature.receiver().is_some() {
             // Its name is enough for the hint that it is not a handler.
             let ident = &method.signature.ident;
-            signatures.extend(quote!(fn #ident(&self) {}));
+            signatures.extend(quote!(fn #ident(&self) { #body }));
         }
     }
     signatures

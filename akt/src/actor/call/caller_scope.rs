@@ -29,6 +29,10 @@ use crate::actor::{Caller, MessageContext};
 /// let reply = Caller::new("ada").scope(tokio::time::timeout(limit, call)).await;
 /// # }
 /// ```
+///
+/// The check cannot see a sent call in a future without `Debug`, such as a boxed one, an `async` block that only
+/// awaits an earlier ask, or a `join_all` whose replies lack `Debug`. Such a call has the caller of the code that
+/// has sent it, which in a handler is the service.
 pub trait NotSentYet<Check>: IntoFuture {}
 
 /// Selects the impl that applies to every type.

@@ -601,7 +601,7 @@ impl<A> Ctx<A> {
     /// forwarded, it is [internal](Caller::is_internal).
     ///
     /// Telling the service from an unknown caller costs each local call two allocations. So akt does it only for
-    /// a type that has an `#[on(call)]` hook, or whose own `#[handlers]` block calls `.caller()`. In any other
+    /// a type that has an `#[on(call)]` hook, or whose `#[handlers]` blocks call `.caller()`. In any other
     /// type, the caller has its user and its certificate, but is never internal.
     #[must_use]
     pub fn caller(&self) -> Caller {

@@ -14,6 +14,7 @@ use futures_core::future::BoxFuture;
 use crate::actor::call::ask::Call;
 use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{MessageContext, Scope};
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::deadlock::Callee;
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::progress::Background;
@@ -363,6 +364,11 @@ where
         self.then(move |_, ctx, outcome| {
             let me = ctx.this();
             let (_, message) = call(&me, outcome).into_parts();
+            let checks_caller = ctx.base().vtable().checks_caller;
+            let message = match Origin::Service.attach(None, checks_caller) {
+                Some(context) => message.carry(Box::new(context)),
+                None => message,
+            };
             ctx.handle_next(Box::new(Some(message)));
         })
     }

@@ -26,4 +26,4 @@ pub(super) use self::coordinator::Transactions;
 pub use self::error::{CallError, TransactionError};
 #[cfg(feature = "saga")]
 pub(crate) use self::plan::{Begin, EncodedTransaction};
-pub use self::request::Transaction;
+pub use self::request::{Transaction, TransactionFuture};

@@ -1,6 +1,8 @@
 //! The caller's side of a transaction.
 
 use std::fmt;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -158,10 +160,29 @@ impl<T, E> Transaction<T, E> {
 
 impl<T: Send + 'static, E: Send + 'static> IntoFuture for Transaction<T, E> {
     type Output = Result<T, TransactionError<E>>;
-    type IntoFuture = BoxFuture<'static, Self::Output>;
+    type IntoFuture = TransactionFuture<T, E>;
 
     fn into_future(self) -> Self::IntoFuture {
-        keep_caller(Box::pin(self.run()))
+        TransactionFuture(keep_caller(Box::pin(self.run())))
+    }
+}
+
+/// The future of a [`Transaction`]. It keeps the caller of the code that has created it, so a
+/// [scope](crate::actor::NotSentYet) does not accept it.
+#[must_use = "a transaction does nothing until it is awaited"]
+pub struct TransactionFuture<T, E>(BoxFuture<'static, Result<T, TransactionError<E>>>);
+
+impl<T, E> Future for TransactionFuture<T, E> {
+    type Output = Result<T, TransactionError<E>>;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        self.0.as_mut().poll(cx)
+    }
+}
+
+impl<T, E> fmt::Debug for TransactionFuture<T, E> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("TransactionFuture")
     }
 }
 

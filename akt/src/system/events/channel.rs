@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;
 
+use crate::actor::call::message_context::{MessageContext, Scope, named_origin};
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::current::without_letters;
 use crate::actor::cell::setup::{self, Owned};
@@ -259,6 +260,9 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
         let deliver = move |event: &E| {
             let event = event.clone();
             let _origin = is_of_akt.then(|| Origin::Service.enter());
+            // The thread's context may name the caller whose call has caused the event.
+            let _scope = (is_of_akt && named_origin().is_some())
+                .then(|| Scope::enter(MessageContext::current().map(MessageContext::handed_on)));
             match without_letters(|| recipient.offer(event)) {
                 (Ok(()), 0) => Delivery::Taken,
                 // The mailbox overflowed and dropped a message, either this one or an older one.

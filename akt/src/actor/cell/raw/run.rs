@@ -179,7 +179,7 @@ unsafe fn handle<A: Actor>(turn: &mut Turn<'_>, message: Popped<A::Protocol>) {
     // SAFETY: the queue is not used again until the message is taken.
     let peeked = unsafe { message.peek() };
     let is_plain = !peeked.is_special()
-        && const { A::DURABILITY.is_none() && !A::HAS_CALL }
+        && const { A::DURABILITY.is_none() && !A::HAS_CALL && !A::Protocol::CHECKS_CALLER }
         && (!A::Protocol::MANNERS
             || inspect(turn, |turn| turn.admits(peeked.manner(), Position::NEW)))
         && turn.claim.has_state()
