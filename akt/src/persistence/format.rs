@@ -17,7 +17,7 @@ use crate::actor::remoting::transport::{
 };
 use crate::actor::{InboundCall, ReplySink, StoredState};
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
-use crate::wire::inspect::Composite;
+use crate::wire::inspect::{Composite, Field};
 use crate::wire::{
     AlignedBuffer, Arguments, CodedOrder, Dropped, EncodeError, Encoding, MethodId, NamedError,
     NamedReader, NamedWriter, Purpose, UnknownFields, Wire, equal_but_for_marks,
@@ -206,7 +206,7 @@ fn write_state(
 
 /// Encodes a state that stays in memory. To store one, use [`encode_changed_state`].
 pub(crate) fn encode_state(state: &dyn StoredState) -> Result<Bytes, StoreError> {
-    write_state(state, Purpose::Snapshot, None)
+    copy_state(state).map(|copy| copy.encoded)
 }
 
 /// Returns the record which shows that a sweep has removed the row of an entity that had events.
@@ -225,9 +225,14 @@ pub(super) struct StateCopy {
     pub(super) has_coded_value: bool,
 }
 
+/// The note of a copy whose state the store would refuse. It makes the copy differ from that of every state
+/// that can be stored, even if a codec has written the same bytes, and the copy can still be loaded.
+const UNSTORABLE: &str = "akt.unstorable";
+
 pub(super) fn copy_state(state: &dyn StoredState) -> Result<StateCopy, StoreError> {
     let mut has_coded_value = false;
-    let encoded = write(
+    let mut refusals = String::new();
+    let mut encoded = write(
         "state",
         DURABLE_STATE_BYTES,
         Purpose::Snapshot,
@@ -236,10 +241,17 @@ pub(super) fn copy_state(state: &dyn StoredState) -> Result<StateCopy, StoreErro
             writer.open_envelope();
             state.save(&mut writer);
             has_coded_value = writer.has_coded_value;
+            refusals = std::mem::take(&mut writer.refusals);
             writer.finish()?;
             out.finish(0)
         },
     )?;
+    if !refusals.is_empty()
+        && let Some(state) = encoded.get(1..).and_then(Composite::parse)
+    {
+        let noted = state.with_notes(&[Field::new(UNSTORABLE, &note(&refusals))]);
+        encoded = from_payload(&noted);
+    }
     Ok(StateCopy {
         encoded,
         has_coded_value,

@@ -489,7 +489,7 @@ pub(crate) enum Purpose {
     /// The value is read at once, so its reader reports any error.
     Transfer,
     /// The bytes stay in memory, to detect or undo a change. A value that could not be stored is written
-    /// with the reason, so that it differs from every value that could.
+    /// anyway, and the writer collects the reasons.
     Snapshot,
     /// The value is read long after it was acknowledged, so encoding fails unless it reads back.
     Storage,

@@ -295,6 +295,8 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
     let result = if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
         out.mark_coded_order();
         C::put_comparable(value, out)
+    } else if out.purpose() == Purpose::Snapshot && !C::IS_ADDRESS {
+        return put_snapshot::<C, T>(value, out);
     } else {
         written_for::<C, T>(value, out.purpose(), out.read_back()).map(|bytes| out.bytes(&bytes))
     };
@@ -303,19 +305,20 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
     }
 }
 
+fn put_snapshot<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
+    let mut bytes = Vec::new();
+    let written = C::encode(value, &mut bytes).and_then(|()| C::check_unchanged(value, &bytes));
+    if let Err(error) = written {
+        out.refusals.push_str(&error.to_string());
+    }
+    out.bytes(&bytes);
+}
+
 fn written_for<C: MessageCodec<T>, T>(
     value: &T,
     purpose: Purpose,
     read_back: ReadBack,
 ) -> Result<Vec<u8>, CodecError> {
-    if purpose == Purpose::Snapshot && !C::IS_ADDRESS {
-        let mut bytes = Vec::new();
-        let written = C::encode(value, &mut bytes).and_then(|()| C::check_unchanged(value, &bytes));
-        if let Err(error) = written {
-            bytes.extend(error.to_string().bytes());
-        }
-        return Ok(bytes);
-    }
     let bytes = written::<C, T>(value)?;
     match purpose {
         Purpose::Storage if C::IS_ADDRESS => {

@@ -13,19 +13,21 @@ use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
 /// Compares a value with what was read back, if the condition says that `T` has `PartialEq`.
 pub trait Compares<T> {
     /// Returns `true` if `read_back` gives a value that is known to differ.
-    fn differs(value: &T, read_back: impl FnOnce() -> Option<T>) -> bool;
+    fn differs(value: &T, read_back: impl Fn() -> Option<T>) -> bool;
 }
 
 impl<T> Compares<T> for Condition<false> {
-    fn differs(_: &T, _: impl FnOnce() -> Option<T>) -> bool {
+    fn differs(_: &T, _: impl Fn() -> Option<T>) -> bool {
         false
     }
 }
 
 impl<T: PartialEq> Compares<T> for Condition<true> {
     #[allow(clippy::eq_op, reason = "a value with a NaN equals nothing")]
-    fn differs(value: &T, read_back: impl FnOnce() -> Option<T>) -> bool {
-        read_back().is_some_and(|copy| copy != *value && value == value)
+    fn differs(value: &T, read_back: impl Fn() -> Option<T>) -> bool {
+        // A type that makes up a part whenever it is read, such as a new ID, equals nothing either.
+        let is_repeatable = |copy: &T| read_back().is_some_and(|second| second == *copy);
+        read_back().is_some_and(|copy| copy != *value && value == value && is_repeatable(&copy))
     }
 }
 
@@ -76,15 +78,15 @@ where
 
     fn check_unchanged(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
         let read_back = || C::decode(encoded).ok();
-        let differs = if HAS_EQ {
-            Condition::<HAS_EQ>::differs(value, read_back)
-        } else {
+        if !HAS_EQ {
             C::check_written_fields(value, encoded)?;
-            let secrets_of = |value: &T| secret_fields(|out| Self::visit(value, out));
-            let secrets = secrets_of(value);
-            !secrets.is_empty() && read_back().is_some_and(|copy| secrets_of(&copy) != secrets)
-        };
-        if differs {
+        }
+        // `PartialEq` may compare only an ID, so it does not vouch for the secrets.
+        let secrets_of = |value: &T| secret_fields(|out| Self::visit(value, out));
+        let secrets = secrets_of(value);
+        let loses_secret =
+            !secrets.is_empty() && read_back().is_some_and(|copy| secrets_of(&copy) != secrets);
+        if loses_secret || Condition::<HAS_EQ>::differs(value, read_back) {
             return Err(changed::<T>(C::NAME));
         }
         Ok(())

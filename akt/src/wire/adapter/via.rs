@@ -118,9 +118,9 @@ where
         if out.purpose() == Purpose::Depth {
             return;
         }
-        let Displayed { mut text, loss } = <Self as Adapter<T>>::borrowed(value);
+        let Displayed { text, loss } = <Self as Adapter<T>>::borrowed(value);
         match loss.map(|loss| loss.to_string()) {
-            Some(reason) if out.purpose() == Purpose::Snapshot => text.push_str(&reason),
+            Some(reason) if out.purpose() == Purpose::Snapshot => out.refusals.push_str(&reason),
             Some(reason) => out.fail(EncodeError::Failed(reason.into())),
             None => {}
         }

@@ -30,6 +30,9 @@ pub struct NamedWriter<'a> {
     /// A codec has written a value.
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) has_coded_value: bool,
+    /// Why the store would refuse the value, if the purpose is a snapshot.
+    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+    pub(crate) refusals: String,
     /// The encodings of the fields with `skip_serializing`, if the purpose is an inspection.
     pub(in crate::wire) secret_fields: Vec<Vec<u8>>,
 }
@@ -51,6 +54,7 @@ impl<'a> NamedWriter<'a> {
             depth: 0,
             depth_limit: WIRE_DEPTH,
             has_coded_value: false,
+            refusals: String::new(),
             secret_fields: Vec::new(),
             claimed: 0,
             omitted: None,

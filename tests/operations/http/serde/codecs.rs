@@ -50,6 +50,10 @@ pub struct Ticket {
     id: u64,
 }
 
+/// Like [`Ticket`], with `PartialEq`.
+#[derive(PartialEq, Serialize, Deserialize)]
+pub struct Stamp(#[serde(skip, default = "new_id")] u64, u8);
+
 fn new_id() -> u64 {
     static NEXT: AtomicU64 = AtomicU64::new(1);
     NEXT.fetch_add(1, Ordering::Relaxed)
@@ -64,6 +68,17 @@ pub struct Account {
     cache: u8,
 }
 
+/// Its `PartialEq` ignores the account.
+#[message]
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Row(u8, Account);
+
+impl PartialEq for Row {
+    fn eq(&self, other: &Self) -> bool {
+        self.0 == other.0
+    }
+}
+
 #[message(codec = json)]
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Accounts(HashMap<u8, Account>);
@@ -76,10 +91,11 @@ pub enum Coded {
     Json(#[message(codec = json)] Vec<Account>),
     Cbor(#[message(codec = cbor)] Account),
     Whole(Accounts),
+    ById(#[message(codec = json)] Row),
 }
 
 /// Each has the secret in a field that its codec would drop.
-fn values(secret: &str) -> [Coded; 5] {
+fn values(secret: &str) -> [Coded; 6] {
     let account = Account {
         hash: secret.into(),
         cache: 1,
@@ -89,6 +105,7 @@ fn values(secret: &str) -> [Coded; 5] {
         Coded::Compared(login(secret)),
         Coded::Unread(receipt(secret.len())),
         Coded::Json(vec![account.clone()]),
+        Coded::ById(Row(1, account.clone())),
         Coded::Cbor(account),
         Coded::Whole(Accounts(accounts)),
     ]
@@ -101,6 +118,8 @@ pub struct Signup {
     login: Login,
     #[message(via(Ticket = serde))]
     ticket: Ticket,
+    #[message(via(Stamp = serde))]
+    stamp: Stamp,
 }
 
 #[grain(key = u8, name = "Locker", durable)]
@@ -176,6 +195,44 @@ async fn dropped_field_is_refused_on_every_path_unless_it_has_its_default() {
     }
 }
 
+/// The store would refuse its initial state.
+#[grain(key = u8, name = "Terminal", durable)]
+struct Terminal {
+    #[message(via(Login = serde))]
+    login: Login,
+}
+
+impl Default for Terminal {
+    fn default() -> Self {
+        Self {
+            login: login("factory"),
+        }
+    }
+}
+
+#[handlers]
+impl Terminal {
+    #[handler]
+    pub fn rename(&mut self, user: String) -> String {
+        self.login.password.clear();
+        std::mem::replace(&mut self.login.user, user)
+    }
+
+    #[handler]
+    pub fn wipe(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.delete_state();
+    }
+}
+
+#[tokio::test]
+async fn deletion_restores_an_initial_state_that_cannot_be_stored() {
+    let node = bare().grain::<Terminal>().start().await.unwrap();
+    let terminal = node.grain::<Terminal>(1);
+    assert_eq!(terminal.rename("ada".into()).await.unwrap(), "sam");
+    terminal.wipe().await.unwrap();
+    assert_eq!(terminal.rename("bob".into()).await.unwrap(), "sam");
+}
+
 fn locker() -> Server {
     let runtime = runtime();
     let node = runtime.wait(bare().grain::<Locker>().start()).unwrap();
@@ -211,7 +268,7 @@ fn http_refuses_what_it_would_change() {
 
     let sign_up = |password: &str| {
         let login = json!({ "user": "sam", "password": password });
-        let signup = json!({ "login": login, "ticket": {} });
+        let signup = json!({ "login": login, "ticket": {}, "stamp": [1] });
         server.post("/Locker/1/sign_up", json!({ "signup": signup }))
     };
     assert_eq!(reply(sign_up("")), "sam");
