@@ -192,6 +192,26 @@ async fn deleting_or_dropping_a_field_is_refused_until_the_migration_has_run() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn value_that_an_old_node_changed_during_the_deploy_needs_the_migration() {
+    let store = Euros::filled(1).await;
+    let old = Euros::deploy(&store).await;
+    let new = overlapping(store.clone())
+        .grain::<Both>()
+        .start()
+        .await
+        .unwrap();
+    Both::write(&new, 0).await;
+    old.grain::<Euros>(0).save(7).await.unwrap();
+    old.shutdown().await;
+    new.shutdown().await;
+
+    assert_refused::<Cents>(&store, "has run since the last migration").await;
+    migrate(&store).await;
+    let node = Cents::deploy(&store).await;
+    assert_eq!(node.grain::<Cents>(0).cents().await, Ok(700));
+}
+
+#[tokio::test(start_paused = true)]
 async fn rollback_after_a_migration_needs_another_one() {
     let store = Euros::filled(GRAINS).await;
     migrate(&store).await;
@@ -218,7 +238,7 @@ async fn start_that_reads_only_a_sample_relies_on_the_recorded_migration() {
     }
     node.shutdown().await;
     store.inject(slow());
-    assert_refused::<Cents>(&store, "were not migrated since `Self::cents`").await;
+    assert_refused::<Cents>(&store, "run `akt data migrate`").await;
 
     store.heal();
     migrate(&store).await;

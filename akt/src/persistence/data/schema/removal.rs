@@ -100,12 +100,12 @@ struct Removal {
     dropped: Vec<String>,
     /// Those that the running code has too, and that have a default. Each may replace a dropped one.
     kept: Vec<String>,
-    /// One of those, which a rollback may have left outdated.
+    /// One of those, which an older release may have left outdated, in a rollback or during the deploy.
     stale: Option<String>,
 }
 
 impl Removal {
-    fn between(earlier: &SchemaRecord, current: &DeclaredFields) -> Self {
+    fn between(earlier: &SchemaRecord, current: &DeclaredFields, has_run: bool) -> Self {
         let newest = if earlier.all.fields.0.is_empty() {
             earlier.state.fields.paths()
         } else {
@@ -123,7 +123,10 @@ impl Removal {
             kept.extend(newest);
         }
         kept.retain(|path| current.is_required.get(path) == Some(&false));
-        let is_stale = |path: &&String| earlier.migration.stale.contains(*path);
+        let migration = &earlier.migration;
+        let is_stale = |path: &&String| {
+            migration.stale.contains(*path) || !(has_run || migration.complete.contains(*path))
+        };
         Self {
             stale: kept.iter().find(is_stale).cloned(),
             dropped,
@@ -164,7 +167,8 @@ impl StoredKind {
             return Ok(());
         };
         let kind = self.types.name();
-        let removal = Removal::between(earlier, &DeclaredFields::of(self));
+        let has_run = earlier.covers(&SchemaRecord::of(self));
+        let removal = Removal::between(earlier, &DeclaredFields::of(self), has_run);
         if removal.dropped.is_empty() {
             return Ok(());
         }
