@@ -274,7 +274,8 @@ mod tests {
     fn notes_replace_each_other_and_readers_skip_them() {
         let mut value = named(&Ok::<u8, String>(7));
         for number in [1_u64, 2] {
-            let note = Field::new("akt.note", &named(&number));
+            let bytes = named(&number);
+            let note = Field::new("akt.note", &bytes);
             value = Composite::parse(&value).unwrap().with_notes(&[note]);
         }
         let read = Composite::parse(&value).unwrap();
