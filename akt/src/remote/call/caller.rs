@@ -143,7 +143,7 @@ impl Caller {
             deadline,
         });
         let context = &mut call.extras.get_or_insert_default().context;
-        *context = context.take().map(|it| it.with_requester(requester));
+        *context = Some(context.take().unwrap_or_default().with_requester(requester));
     }
 }
 

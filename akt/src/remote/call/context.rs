@@ -181,8 +181,8 @@ impl Peer {
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
-        if body.has_context() || body.caller.is_some() || body.sequence.is_some() || epoch.is_some()
-        {
+        let has_sender = body.caller.is_some() || body.client.is_some();
+        if body.has_context() || has_sender || body.sequence.is_some() || epoch.is_some() {
             let body = cbor::encode(&body);
             let limit = limits::REMOTE_CONTEXT_BYTES;
             if body.len() > limit {
