@@ -413,11 +413,7 @@ fn fields(
             is_redacted,
             unread,
         } = declared(&field.attrs, &FIELD_HELPERS);
-        let has_option = |option: &str| {
-            let mut declared = field.attrs.iter().filter(|one| one.path().is_ident("rkyv"));
-            declared.any(|one| mentions(&one.meta.to_token_stream(), &|ident| ident == option))
-        };
-        let is_plain = owner.generics.params.is_empty() && !has_option("with");
+        let is_plain = owner.generics.params.is_empty() && !has_rkyv_option(field, "with");
         let writer = if is_plain {
             Writer::Probed
         } else {
@@ -446,7 +442,7 @@ fn fields(
         });
         // rkyv accepts one wrapper per field, and the user's own type may have a foreign name.
         let surrogate = field_surrogate(&ty, probed.as_ref(), scope, status)
-            .filter(|_| codec.is_some() || !has_option("with"));
+            .filter(|_| codec.is_some() || !has_rkyv_option(field, "with"));
         let described_ty = match &surrogate {
             Some(surrogate) => item_of(surrogate, &quote!(Sent)),
             None => ty,
@@ -470,13 +466,20 @@ fn fields(
             described_ty,
             writer,
             surrogate,
-            unbound: codec.is_some() || is_unbound(&field.ty, owner) || has_option("omit_bounds"),
+            unbound: codec.is_some()
+                || is_unbound(&field.ty, owner)
+                || has_rkyv_option(field, "omit_bounds"),
             codec,
             via,
             ty: field.ty.clone(),
         }
     };
     fields.iter().enumerate().map(describe).collect()
+}
+
+fn has_rkyv_option(field: &syn::Field, option: &str) -> bool {
+    let mut declared = field.attrs.iter().filter(|one| one.path().is_ident("rkyv"));
+    declared.any(|one| mentions(&one.meta.to_token_stream(), &|ident| ident == option))
 }
 
 fn is_option(ty: &Type) -> bool {

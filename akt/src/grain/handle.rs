@@ -23,7 +23,7 @@ use crate::grain::target::GrainTarget;
 use crate::remote::{ActorKind, Remote, Spawnable, hash_of};
 use crate::schema::{AddToLock, Contracts, SchemaLock};
 use crate::system::{ActorSystem, SystemExt};
-use crate::wire::{KeyBytes, KeyError, KindId, WireType};
+use crate::wire::{KeyBytes, KeyError, KeyField, KindId, WireType};
 
 /// A handle to this node's grain service.
 ///
@@ -275,6 +275,13 @@ impl GrainsBuilder {
                 "its dispatcher does not exist; add it with `ActorSystemBuilder::dispatcher`";
             self.invalid = Some(GrainsError::InvalidKind { name, reason });
         }
+        self.host(kind, group);
+        self
+    }
+
+    /// Adds a kind to those that this node hosts. `group` is the field of the key that groups its grains.
+    fn host(&mut self, kind: Registration, group: Option<KeyField>) {
+        let id = kind.name().kind_id();
         self.hosting.kinds.push(id);
         self.hosting.by_slice.extend(kind.is_by_slice.then_some(id));
         self.hosting.groups.extend(group.map(|field| Grouping {
@@ -292,7 +299,6 @@ impl GrainsBuilder {
             .stateless
             .extend((kind.workers > 0).then_some(id));
         self.kinds.push(Arc::new(kind));
-        self
     }
 
     /// Lets [`Grains::spawn`] place actors of this kind on this node.

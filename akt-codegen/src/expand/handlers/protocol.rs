@@ -87,12 +87,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     let checks_caller = checks_caller(block);
     let inline = options::inline(block, handlers);
     let immediate = options::immediate(block, handlers);
-    let names = handlers.iter().map(|handler| {
-        let conditions = &handler.method.forwarded.conditions;
-        let variant = &handler.variant;
-        let name = &handler.name;
-        quote!(#conditions #protocol::#variant { .. } => #name)
-    });
+    let names = handlers.iter().map(|handler| name_arm(block, handler));
     quote! {
         #head #akt::Protocol for #protocol_ty #clause {
             #option_items
@@ -138,6 +133,15 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
             #shown
         }
     }
+}
+
+/// Generates the arm of `Protocol::method` that returns the handler's name.
+fn name_arm(block: &Block<'_>, handler: &Handler) -> TokenStream {
+    let protocol = block.protocol;
+    let conditions = &handler.method.forwarded.conditions;
+    let variant = &handler.variant;
+    let name = &handler.name;
+    quote!(#conditions #protocol::#variant { .. } => #name)
 }
 
 /// Generates `Protocol::CHECKS_CALLER` for an actor that has a call hook or reads its caller.
