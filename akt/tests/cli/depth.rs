@@ -20,7 +20,7 @@ enum Filter {
     All,
     Nothing,
     Not {
-        inner: Box<Filter>,
+        inner: Box<Self>,
     },
 }
 

@@ -312,7 +312,7 @@ impl Cluster {
             }
             (_, None) => self.wait(shelf.put(sample.clone())).unwrap(),
             (_, Some(key)) => self
-                .wait(shelf.put(sample.clone()).idempotency_key(key.to_owned()))
+                .wait(shelf.put(sample.clone()).idempotency_key(key))
                 .unwrap(),
         }
     }
@@ -324,9 +324,7 @@ impl Cluster {
                 serde_json::from_str(&self.post(server, "get", key, json!({}))).unwrap()
             }
             (_, None) => self.wait(shelf.get()).unwrap(),
-            (_, Some(key)) => self
-                .wait(shelf.get().idempotency_key(key.to_owned()))
-                .unwrap(),
+            (_, Some(key)) => self.wait(shelf.get().idempotency_key(key)).unwrap(),
         }
     }
 
