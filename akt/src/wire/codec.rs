@@ -510,7 +510,7 @@ impl Purpose {
     }
 }
 
-/// What a codec must read back of a value in a [`Purpose::Transfer`], or else the value is refused.
+/// What a codec must read back of a value that is sent or stored, or else the value is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(not(feature = "http"), allow(dead_code))]
 pub(crate) enum ReadBack {

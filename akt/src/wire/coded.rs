@@ -97,7 +97,17 @@ pub trait MessageCodec<T> {
     /// Fails if it is known to be read as another value.
     #[doc(hidden)]
     fn check_unchanged(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
-        Self::check_written_fields(value, encoded)
+        Self::check_written_fields(value, encoded)?;
+        match Self::unwritten_fields(value).first() {
+            Some(field) => Err(unwritten::<T>(Self::NAME, field)),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the fields in `value` that the codec reads, but never writes.
+    #[doc(hidden)]
+    fn unwritten_fields(_value: &T) -> Vec<&'static str> {
+        Vec::new()
     }
 
     /// Like `check_unchanged`, but ignores the fields that the codec does not write.
@@ -320,21 +330,20 @@ fn written_for<C: MessageCodec<T>, T>(
     read_back: ReadBack,
 ) -> Result<Vec<u8>, CodecError> {
     let bytes = written::<C, T>(value)?;
-    match purpose {
-        Purpose::Storage if C::IS_ADDRESS => {
+    if purpose == Purpose::Storage {
+        if C::IS_ADDRESS {
             C::note_stored_address(&bytes);
-            Ok(bytes)
+            return Ok(bytes);
         }
-        Purpose::Storage => match C::check_encoded(value, &bytes) {
-            Ok(()) => C::check_unchanged(value, &bytes).map(|()| bytes),
-            Err(error) => Err(unreadable(core::any::type_name::<T>(), C::NAME, &error)),
-        },
-        _ => match read_back {
-            ReadBack::Whole => C::check_unchanged(value, &bytes).map(|()| bytes),
-            ReadBack::WrittenFields => C::check_written_fields(value, &bytes).map(|()| bytes),
-            ReadBack::Unchecked => Ok(bytes),
-        },
+        let checked = C::check_encoded(value, &bytes);
+        checked.map_err(|error| unreadable(core::any::type_name::<T>(), C::NAME, &error))?;
     }
+    match read_back {
+        ReadBack::Whole => C::check_unchanged(value, &bytes)?,
+        ReadBack::WrittenFields => C::check_written_fields(value, &bytes)?,
+        ReadBack::Unchecked => {}
+    }
+    Ok(bytes)
 }
 
 /// The refusal of a `T` that is read back as another value.
@@ -344,6 +353,17 @@ pub(super) fn changed<T>(codec: &str) -> CodecError {
     let reason = format!(
         "the {codec} codec would change this `{name}`, for example by skipping a field; convert it \
          to a `#[message]` type without a codec"
+    );
+    reason.into()
+}
+
+/// The refusal of a `T` with a field that is never written, and that cannot be compared with its default.
+#[cold]
+pub(super) fn unwritten<T>(codec: &str, field: &str) -> CodecError {
+    let name = core::any::type_name::<T>();
+    let reason = format!(
+        "the {codec} codec never writes `{field}` in this `{name}`; convert it to a `#[message]` type \
+         without a codec, or derive `PartialEq` and leave the field at its default"
     );
     reason.into()
 }

@@ -6,7 +6,7 @@
 use core::marker::PhantomData;
 
 use crate::wire::adapter::Condition;
-use crate::wire::coded::changed;
+use crate::wire::coded::{changed, unwritten};
 use crate::wire::contents::secret_fields;
 use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
 
@@ -88,6 +88,11 @@ where
             !secrets.is_empty() && read_back().is_some_and(|copy| secrets_of(&copy) != secrets);
         if loses_secret || Condition::<HAS_EQ>::differs(value, read_back) {
             return Err(changed::<T>(C::NAME));
+        }
+
+        // Each secret is among these fields. Nothing shows whether a further one is set.
+        if !HAS_EQ && let Some(field) = C::unwritten_fields(value).get(secrets.len()) {
+            return Err(unwritten::<T>(C::NAME, field));
         }
         Ok(())
     }

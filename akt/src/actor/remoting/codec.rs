@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
+use crate::actor::call::origin::Origin;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Base, Slot, Step};
 use crate::actor::context::Ctx;
@@ -31,7 +32,7 @@ use crate::wire;
 use crate::wire::differences::SkippedSetField;
 use crate::wire::{
     AlignedBuffer, Arguments, DecodeError, EncodeError, Encoding, Method, MethodId, NamedError,
-    SchemaWriter, Wire,
+    ReadBack, SchemaWriter, Wire,
 };
 
 /// Whether an actor can be reached from other nodes: [`RemoteYes`] or [`RemoteNo`].
@@ -460,6 +461,8 @@ struct Sink<T, E> {
     form: Encoding,
     encode: EncodeReply<T, E>,
     is_aliased_error: fn(&Result<T, E>) -> bool,
+    /// Only an HTTP client gets the reply, also if it is stored for a key or sent to another node first.
+    is_for_route: bool,
 }
 
 type EncodeReply<T, E> = fn(
@@ -484,6 +487,7 @@ impl<T, E> ReplyPort<T, E> for Sink<T, E> {
             form,
             encode,
             is_aliased_error,
+            is_for_route,
         } = *self;
         let result = match outcome {
             Ok(value) => Ok(value),
@@ -495,7 +499,16 @@ impl<T, E> ReplyPort<T, E> for Sink<T, E> {
         if sink.wants_only_errors() && result.is_ok() && !is_aliased_error(&result) {
             return;
         }
-        sink.reply(&mut |buffer| encode(&result, form, None, buffer));
+        sink.reply(&mut |buffer| {
+            if !is_for_route {
+                return encode(&result, form, None, buffer);
+            }
+            // The sink may use the buffer again.
+            let own = std::mem::replace(&mut buffer.read_back, ReadBack::WrittenFields);
+            let encoded = encode(&result, form, None, buffer);
+            buffer.read_back = own;
+            encoded
+        });
     }
 }
 
@@ -614,6 +627,7 @@ impl InboundCall {
             form: self.form,
             encode: R::encode,
             is_aliased_error: R::is_aliased_error,
+            is_for_route: matches!(self.origin, Origin::Route(_)),
         }))
     }
 

@@ -38,6 +38,10 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         super::compare::check_written_fields::<Self, T>(value, encoded)
     }
 
+    fn unwritten_fields(value: &T) -> Vec<&'static str> {
+        super::unwritten::unwritten_fields(value)
+    }
+
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
         out.check_visited(|| drop(visit_parts(value)));
     }

@@ -15,11 +15,15 @@ pub(super) fn put_comparable<T: Serialize>(
     value: &T,
     out: &mut NamedWriter<'_>,
 ) -> Result<(), CodecError> {
-    // This refuses a value that is too deep, on which the conversion would overflow the stack.
-    super::nulls::visit_parts(value)?;
-    let value = value.serialize(ToValue)?;
+    let value = to_value(value)?;
     out.inside_codec(|out| value.put(out));
     Ok(())
+}
+
+pub(super) fn to_value<T: Serialize>(value: &T) -> Result<Value, CodecError> {
+    // This refuses a value that is too deep, on which the conversion would overflow the stack.
+    super::nulls::visit_parts(value)?;
+    Ok(value.serialize(ToValue)?)
 }
 
 /// Fails if what is read from `encoded` is written differently than `value`, as with `skip_deserializing`.
@@ -47,8 +51,8 @@ pub(super) fn check_written_fields<C: MessageCodec<T>, T: Serialize>(
     Ok(())
 }
 
-/// A value in serde's data model, without the names of its types.
-enum Value {
+/// A value in serde's data model.
+pub(super) enum Value {
     Nothing,
     Truth(bool),
     Signed(i128),
@@ -65,14 +69,19 @@ enum Value {
 }
 
 /// A struct, or a variant with data.
-struct Fields {
-    variant: &'static str,
-    named: Vec<Field>,
+pub(super) struct Fields {
+    /// The name of the type, if the fields have names. It is no part of a comparison.
+    pub(super) owner: &'static str,
+    /// Empty for a struct.
+    pub(super) variant: &'static str,
+    pub(super) named: Vec<Field>,
 }
 
-struct Field {
-    name: &'static str,
-    value: Value,
+pub(super) struct Field {
+    pub(super) name: &'static str,
+    pub(super) value: Value,
+    /// `skip_serializing_if` has left the value out.
+    pub(super) is_skipped: bool,
 }
 
 impl Value {
@@ -113,14 +122,22 @@ impl Value {
 
     /// Returns a variant whose data has no field names.
     fn variant(variant: &'static str, value: Self) -> Self {
-        let named = vec![Field { name: "0", value }];
-        Self::Fields(Fields { variant, named })
+        let named = vec![Field {
+            name: "0",
+            value,
+            is_skipped: false,
+        }];
+        Self::Fields(Fields {
+            owner: "",
+            variant,
+            named,
+        })
     }
 }
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct Error(String);
+pub(super) struct Error(String);
 
 impl ser::Error for Error {
     fn custom<T: Display>(message: T) -> Self {
@@ -282,13 +299,17 @@ impl Serializer for ToValue {
 
     fn serialize_struct_variant(
         self,
-        _: &'static str,
+        owner: &'static str,
         _: u32,
         variant: &'static str,
         _: usize,
     ) -> Result<Fields, Error> {
         let named = Vec::new();
-        Ok(Fields { variant, named })
+        Ok(Fields {
+            owner,
+            variant,
+            named,
+        })
     }
 }
 
@@ -332,13 +353,14 @@ macro_rules! fields {
                 value: &T,
             ) -> Result<(), Error> {
                 let value = value.serialize(ToValue)?;
-                self.named.push(Field { name, value });
+                self.named.push(Field { name, value, is_skipped: false });
                 Ok(())
             }
 
             // The field is still part of the type. Leaving it out would look like another release.
             fn skip_field(&mut self, name: &'static str) -> Result<(), Error> {
-                ser::$trait::serialize_field(self, name, &())
+                self.named.push(Field { name, value: Value::Nothing, is_skipped: true });
+                Ok(())
             }
 
             fn end(mut self) -> Result<Value, Error> {

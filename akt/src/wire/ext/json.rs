@@ -60,6 +60,13 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
         super::compare::check_written_fields::<Self, T>(value, encoded)
     }
 
+    fn unwritten_fields(value: &T) -> Vec<&'static str> {
+        if type_name::<T>() == type_name::<Value>() {
+            return Vec::new();
+        }
+        super::unwritten::unwritten_fields(value)
+    }
+
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {
         out.check_visited(|| drop(visit_parts(value)));
     }

@@ -11,5 +11,7 @@ mod nulls;
 #[cfg(feature = "protobuf")]
 mod protobuf;
 pub(super) mod text;
+#[cfg(any(feature = "cbor", feature = "json"))]
+mod unwritten;
 #[cfg(feature = "uuid")]
 mod uuid;

@@ -1,5 +1,7 @@
 //! Fields that serde does not write reach the handler, and do not change how calls are compared.
 
+use std::collections::BTreeMap;
+
 use akt::http::Api;
 use akt::persistence::MemoryStore;
 use akt::prelude::*;
@@ -25,15 +27,82 @@ pub struct Logins {
     all: Vec<Login>,
 }
 
+/// Stands for a type of another crate that reads more names than it writes, but loses nothing.
+#[derive(Serialize, Deserialize, Default)]
+pub struct Profile {
+    #[serde(alias = "nick", alias = "zone")]
+    name: String,
+    #[serde(default, alias = "mail", skip_serializing_if = "Vec::is_empty")]
+    emails: Vec<String>,
+    #[serde(skip)]
+    _cache: u8,
+    size: Size,
+}
+
+#[derive(Serialize, Deserialize, Default)]
+#[serde(from = "AnySize")]
+struct Size {
+    cm: u32,
+}
+
+#[derive(Deserialize)]
+struct AnySize {
+    cm: Option<u32>,
+    meters: Option<u32>,
+}
+
+impl From<AnySize> for Size {
+    fn from(size: AnySize) -> Self {
+        let cm = size.cm.or(size.meters.map(|meters| meters * 100));
+        Self {
+            cm: cm.unwrap_or(0),
+        }
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub enum Visitor {
+    Anonymous,
+    Known(Profile),
+    Pair(u8, Login),
+    Guest {
+        #[serde(default, skip_serializing)]
+        password: String,
+    },
+}
+
+#[message(codec = json)]
+#[derive(Serialize, Deserialize)]
+pub struct Session(Option<Login>);
+
+/// None of these has `PartialEq`.
+#[message]
+pub enum Uncompared {
+    Via(#[message(via(Login = serde))] Login),
+    Whole(Session),
+    Json(#[message(codec = json)] BTreeMap<u8, Vec<Visitor>>),
+    Cbor(#[message(codec = cbor)] Visitor),
+}
+
 #[grain(key = u8, name = "Door", durable)]
 #[derive(Default)]
-struct Door;
+struct Door(Option<Uncompared>);
 
 #[handlers]
 impl Door {
     #[handler(http, via(Login = serde))]
     pub fn one(&mut self, #[default(2)] times: u8, login: Login) -> String {
         login.password.repeat(times.into())
+    }
+
+    #[handler(http, via(Login = serde))]
+    pub fn echo(&mut self, login: Login) -> Login {
+        login
+    }
+
+    #[handler]
+    pub fn keep(&mut self, value: Uncompared) {
+        self.0 = Some(value);
     }
 
     #[handler(http)]
@@ -71,6 +140,16 @@ fn password_reaches_the_handler_on_every_node_with_or_without_a_key() {
             }
         }
 
+        let path = format!("/Door/{number}/echo");
+        for headers in [
+            &[][..],
+            &["Idempotency-Key: echo"],
+            &["Idempotency-Key: echo"],
+        ] {
+            let response = server.post_with(&path, headers, json!({ "login": login("tea") }));
+            assert_eq!(reply(response), json!({ "user": "sam" }), "{headers:?}");
+        }
+
         let path = format!("/Door/{number}/one");
         let another = json!({ "login": login("coffee") });
         problem(
@@ -83,6 +162,52 @@ fn password_reaches_the_handler_on_every_node_with_or_without_a_key() {
             400,
             "invalid-input",
         );
+    }
+}
+
+#[tokio::test]
+async fn field_that_is_never_written_is_refused_if_the_value_cannot_be_compared() {
+    fn login() -> Login {
+        Login {
+            user: "sam".into(),
+            password: "tea".into(),
+        }
+    }
+    fn nested(visitor: Visitor) -> Uncompared {
+        let known = Visitor::Known(Profile::default());
+        Uncompared::Json([(1, vec![Visitor::Anonymous, known, visitor])].into())
+    }
+    let refused: [fn() -> Uncompared; 5] = [
+        || Uncompared::Via(login()),
+        || Uncompared::Whole(Session(Some(login()))),
+        || nested(Visitor::Pair(1, login())),
+        || {
+            nested(Visitor::Guest {
+                password: "tea".into(),
+            })
+        },
+        || Uncompared::Cbor(Visitor::Pair(1, login())),
+    ];
+    let accepted: [fn() -> Uncompared; 3] = [
+        || Uncompared::Whole(Session(None)),
+        || nested(Visitor::Anonymous),
+        || Uncompared::Cbor(Visitor::Known(Profile::default())),
+    ];
+
+    let store = MemoryStore::new();
+    let host = member(bare(), None).store(store.clone()).grain::<Door>();
+    let host = host.start().await.unwrap();
+    let other = member(bare(), Some(&host)).store(store);
+    let other = other.start().await.unwrap();
+    for node in [&host, &other] {
+        let door = node.grain::<Door>(1);
+        for value in refused {
+            let error = door.keep(value()).await.unwrap_err().to_string();
+            assert!(error.contains("never writes `password`"), "{error}");
+        }
+        for value in accepted {
+            door.keep(value()).await.unwrap();
+        }
     }
 }
 

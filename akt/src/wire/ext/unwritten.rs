@@ -1,0 +1,257 @@
+//! Finds the fields of a serde value that `Deserialize` reads and `Serialize` never writes.
+//!
+//! Only `Deserialize` names such a field, so the value is read back from serde's data model, and each struct's
+//! list of names is compared with what was written. serde hides that list inside a flattened field and inside
+//! an enum that is untagged or internally tagged.
+
+use core::cell::RefCell;
+use core::mem::discriminant;
+
+use serde::Serialize;
+use serde::de::value::{Error, MapAccessDeserializer, MapDeserializer, SeqDeserializer};
+use serde::de::{
+    self, Deserialize, DeserializeOwned, DeserializeSeed, Deserializer, IntoDeserializer, Visitor,
+};
+
+use super::compare::{Fields, Value, to_value};
+
+/// Returns the name of each such field, once for each struct that has it.
+pub(super) fn unwritten_fields<T: Serialize + DeserializeOwned>(value: &T) -> Vec<&'static str> {
+    let found = RefCell::default();
+    // The codec reports a value that cannot be written or read.
+    if let Ok(value) = &to_value(value) {
+        drop(T::deserialize(Reader {
+            value,
+            found: &found,
+        }));
+    }
+    found.into_inner()
+}
+
+#[derive(Clone, Copy)]
+struct Reader<'a> {
+    value: &'a Value,
+    found: &'a RefCell<Vec<&'static str>>,
+}
+
+impl<'a> Reader<'a> {
+    fn of(self, value: &'a Value) -> Self {
+        Self { value, ..self }
+    }
+
+    fn entries(self, fields: &'a Fields) -> impl de::MapAccess<'a, Error = Error> {
+        let written = fields.named.iter().filter(|field| !field.is_skipped);
+        MapDeserializer::new(written.map(move |field| (field.name, self.of(&field.value))))
+    }
+
+    /// Reads a struct, or a variant with named fields.
+    fn read_fields<V: Visitor<'a>>(
+        self,
+        owner: &str,
+        read: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        match self.value {
+            // A type that is read through another one may accept more than it contains.
+            Value::Fields(written) if written.owner == owner => visitor.visit_map(FieldReader {
+                entries: self.entries(written),
+                written,
+                unchecked: read,
+                found: self.found,
+            }),
+            Value::Fields(written) => visitor.visit_map(self.entries(written)),
+            _ => self.deserialize_any(visitor),
+        }
+    }
+}
+
+impl<'a> IntoDeserializer<'a> for Reader<'a> {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
+
+impl<'a> Deserializer<'a> for Reader<'a> {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self.value {
+            Value::Nothing => visitor.visit_unit(),
+            Value::Truth(value) => visitor.visit_bool(*value),
+            Value::Signed(number) => match i64::try_from(*number) {
+                Ok(number) => visitor.visit_i64(number),
+                Err(_) => visitor.visit_i128(*number),
+            },
+            Value::Unsigned(number) => match u64::try_from(*number) {
+                Ok(number) => visitor.visit_u64(number),
+                Err(_) => visitor.visit_u128(*number),
+            },
+            Value::Float(number) => visitor.visit_f64(*number),
+            Value::Text(text) => visitor.visit_borrowed_str(text),
+            Value::Bytes(bytes) => visitor.visit_borrowed_bytes(bytes),
+            Value::Some(value) => visitor.visit_some(self.of(value)),
+            Value::List(items) | Value::Set(items) => {
+                visitor.visit_seq(SeqDeserializer::new(items.iter().map(|it| self.of(it))))
+            }
+            Value::Map(items) => {
+                let entries = items.as_chunks::<2>().0.iter();
+                let entries = entries.map(|[key, value]| (self.of(key), self.of(value)));
+                visitor.visit_map(MapDeserializer::new(entries))
+            }
+            Value::Fields(fields) => visitor.visit_map(self.entries(fields)),
+        }
+    }
+
+    fn deserialize_option<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self.value {
+            Value::Nothing => visitor.visit_none(),
+            Value::Some(value) => visitor.visit_some(self.of(value)),
+            _ => visitor.visit_some(self),
+        }
+    }
+
+    fn deserialize_newtype_struct<V: Visitor<'a>>(
+        self,
+        _: &'static str,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    fn deserialize_struct<V: Visitor<'a>>(
+        self,
+        name: &'static str,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.read_fields(name, fields, visitor)
+    }
+
+    fn deserialize_enum<V: Visitor<'a>>(
+        self,
+        name: &'static str,
+        _: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        match self.value {
+            Value::Text(variant) => visitor.visit_enum(variant.as_str().into_deserializer()),
+            Value::Fields(fields) if fields.variant.is_empty() => {
+                visitor.visit_enum(MapAccessDeserializer::new(self.entries(fields)))
+            }
+            Value::Fields(fields) => visitor.visit_enum(VariantReader {
+                reader: self,
+                owner: name,
+                fields,
+            }),
+            _ => self.deserialize_any(visitor),
+        }
+    }
+
+    serde::forward_to_deserialize_any! {
+        <V: Visitor<'a>>
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf unit
+        unit_struct seq tuple tuple_struct map identifier ignored_any
+    }
+}
+
+struct VariantReader<'a> {
+    reader: Reader<'a>,
+    owner: &'static str,
+    fields: &'a Fields,
+}
+
+impl<'a> VariantReader<'a> {
+    /// Returns the data of a variant without field names.
+    fn content(&self) -> Reader<'a> {
+        let content = self.fields.named.first().map(|field| &field.value);
+        self.reader.of(content.unwrap_or(&Value::Nothing))
+    }
+}
+
+impl<'a> de::EnumAccess<'a> for VariantReader<'a> {
+    type Error = Error;
+    type Variant = Self;
+
+    fn variant_seed<S: DeserializeSeed<'a>>(self, seed: S) -> Result<(S::Value, Self), Error> {
+        let name: de::value::StrDeserializer<'_, Error> = self.fields.variant.into_deserializer();
+        Ok((seed.deserialize(name)?, self))
+    }
+}
+
+impl<'a> de::VariantAccess<'a> for VariantReader<'a> {
+    type Error = Error;
+
+    fn unit_variant(self) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn newtype_variant_seed<S: DeserializeSeed<'a>>(self, seed: S) -> Result<S::Value, Error> {
+        seed.deserialize(self.content())
+    }
+
+    fn tuple_variant<V: Visitor<'a>>(self, _: usize, visitor: V) -> Result<V::Value, Error> {
+        self.content().deserialize_any(visitor)
+    }
+
+    fn struct_variant<V: Visitor<'a>>(
+        self,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.reader.read_fields(self.owner, fields, visitor)
+    }
+}
+
+struct FieldReader<'a, M> {
+    entries: M,
+    written: &'a Fields,
+    /// The names that the type reads, with their aliases. It is empty once they have been compared.
+    unchecked: &'static [&'static str],
+    found: &'a RefCell<Vec<&'static str>>,
+}
+
+impl<'a, M> FieldReader<'a, M> {
+    /// `K` is the enum with which a derived impl identifies a field. An alias has the variant of its field.
+    fn compare_names<K: Deserialize<'a>>(&mut self) {
+        let read = core::mem::take(&mut self.unchecked);
+        let written = || self.written.named.iter().map(|field| field.name);
+        if read.iter().all(|name| written().any(|it| it == *name)) {
+            return;
+        }
+
+        let identify = |name: &'static str| {
+            let key: Result<K, Error> = K::deserialize(name.into_deserializer());
+            key.ok().map(|key| discriminant(&key))
+        };
+        let mut known: Vec<_> = written().map(identify).collect();
+        for name in read {
+            let field = identify(name);
+            if !known.contains(&field) {
+                known.push(field);
+                self.found.borrow_mut().push(name);
+            }
+        }
+    }
+}
+
+impl<'a, M: de::MapAccess<'a, Error = Error>> de::MapAccess<'a> for FieldReader<'a, M> {
+    type Error = Error;
+
+    fn next_key<K: Deserialize<'a>>(&mut self) -> Result<Option<K>, Error> {
+        self.compare_names::<K>();
+        self.entries.next_key()
+    }
+
+    fn next_key_seed<S: DeserializeSeed<'a>>(
+        &mut self,
+        seed: S,
+    ) -> Result<Option<S::Value>, Error> {
+        self.entries.next_key_seed(seed)
+    }
+
+    fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Result<S::Value, Error> {
+        self.entries.next_value_seed(seed)
+    }
+}
