@@ -190,7 +190,7 @@ pub struct GrainsBuilder {
     /// One for each registration, including the kinds of other roles.
     pub(super) contracts: Vec<AddToLock>,
     /// The types that each kind migrates, including the kinds of other roles.
-    migrated: Vec<(&'static str, Vec<WireType>)>,
+    pub(super) migrated: Vec<(&'static str, Vec<WireType>)>,
     pub(super) homes: BTreeMap<KindId, Home>,
     /// The names that `accept_schema` has been given.
     pub(super) accepted: BTreeSet<String>,

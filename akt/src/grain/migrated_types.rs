@@ -1,9 +1,10 @@
 //! Refuses the start of a node that could not read the [migrated](super::GrainKind::migrate) fields of the running
-//! nodes' grains.
+//! nodes' grains, or that has renamed their kind.
 //!
 //! Those fields are in no store, so the running nodes describe their types. Each also remembers the types of the
 //! nodes that it has started beside. Types that have run in the cluster pass, which allows a restart and a rollback.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::proto::{MigratedKind, Request, Response};
@@ -12,7 +13,7 @@ use crate::base::join::join_all;
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::remote::NodeId;
-use crate::wire::TypeShape;
+use crate::wire::{TypeShape, is_same_type_name};
 
 /// How long a start waits for a member. One that does not reply may have crashed, and is skipped.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -26,7 +27,8 @@ impl GrainsBuilder {
         for kind in &self.kinds {
             if let Some(migration) = &kind.migration {
                 let types = MigratedKind {
-                    kind: kind.name().kind_id(),
+                    name: kind.name().text.to_owned(),
+                    similar: Vec::new(),
                     fields: migration.types().map(TypeShape::of).collect(),
                     earlier: Vec::new(),
                 };
@@ -39,8 +41,8 @@ impl GrainsBuilder {
 
         let running = ask_members(&self.cluster).await;
         for (name, mut types) in own {
-            let kind = types.kind;
-            let hosts: Vec<_> = running.iter().filter(|(_, it)| it.kind == kind).collect();
+            let hosts: Vec<_> = running.iter().filter(|(_, it)| it.name == name).collect();
+            types.similar = self.check_for_rename(name, &types, &running)?;
             let current = hosts.iter().map(|(_, host)| &host.fields);
             let earlier = hosts.iter().flat_map(|(_, host)| &host.earlier);
             let mut has_run = false;
@@ -69,6 +71,45 @@ impl GrainsBuilder {
         }
         Ok(self)
     }
+
+    /// Fails if a kind is new to the cluster, and resembles a running one that this node does not register.
+    /// Otherwise, returns the names of such kinds, and those that its running hosts remember.
+    fn check_for_rename(
+        &self,
+        name: &'static str,
+        types: &MigratedKind,
+        running: &[(NodeId, MigratedKind)],
+    ) -> Result<Vec<String>, GrainsError> {
+        let has_run =
+            |kind: &MigratedKind| kind.name == name || kind.similar.iter().any(|it| it == name);
+        let passes = self.accepted.contains(name) || running.iter().any(|(_, kind)| has_run(kind));
+        let mut similar = BTreeSet::new();
+        for (node, other) in running {
+            if other.name == name {
+                similar.extend(other.similar.iter().cloned());
+            }
+            let is_registered = self.migrated.iter().any(|(own, _)| *own == other.name);
+            if is_registered || !resembles(types, other) {
+                continue;
+            }
+            if !passes {
+                let old = &other.name;
+                return Err(GrainsError::MigratedType {
+                    name,
+                    host: node.addr,
+                    problem: format!("it seems to replace `{old}`; keep the name {old:?}"),
+                });
+            }
+            similar.insert(other.name.clone());
+        }
+        Ok(similar.into_iter().take(EARLIER_RELEASES).collect())
+    }
+}
+
+/// Unrelated kinds often migrate the same standard type, so only a shared message is evidence.
+fn resembles(first: &MigratedKind, second: &MigratedKind) -> bool {
+    is_same_type_name(&first.name, &second.name)
+        || (first.fields == second.fields && first.fields.iter().any(TypeShape::has_message))
 }
 
 async fn ask_members(cluster: &Cluster) -> Vec<(NodeId, MigratedKind)> {

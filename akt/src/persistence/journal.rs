@@ -15,7 +15,8 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 use super::batch::{Batcher, Concurrency};
 use super::entity::transaction::{CommitQueue, Part, Resolution};
 use super::epochs::{Raise, Raises, raise_all};
-use super::renamed_actors::RenameChecks;
+use super::identity::actor_fields::RecordedTypes;
+use super::identity::actor_names::RenameChecks;
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
@@ -57,6 +58,7 @@ pub(crate) struct Journal {
     pub(super) swept_actors: RwLock<BTreeSet<Arc<str>>>,
     pub(super) restore_detector: RestoreDetector,
     pub(super) rename_checks: RenameChecks,
+    pub(super) recorded_types: RecordedTypes,
     pub(crate) sharing: Sharing,
     /// By kind.
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
@@ -209,6 +211,7 @@ impl Journal {
                 swept_actors: RwLock::default(),
                 restore_detector: RestoreDetector::default(),
                 rename_checks: RenameChecks::default(),
+                recorded_types: RecordedTypes::default(),
                 sharing: Sharing::default(),
                 write_watchers: RwLock::default(),
                 kinds: RwLock::default(),

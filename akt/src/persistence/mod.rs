@@ -74,7 +74,6 @@ pub(crate) mod polling;
 pub(crate) mod record_kind;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(crate) mod rename;
-mod renamed_actors;
 pub(crate) mod renamed_keys;
 pub(crate) mod restore;
 mod retired_key;

@@ -453,7 +453,7 @@ impl<'a> Snapshots<'a> {
         known.map(str::to_owned).collect()
     }
 
-    /// Warns once for each kind. The schema check refuses such a change, but does not see durable actors.
+    /// Warns once for each kind. The checks refuse such a change, unless the store had no record of the old fields.
     fn warn_of_replaced_field(&self, state: &[u8], fields: &mut dyn StoredState) {
         let Some(entity) = self.activation else {
             return;

@@ -185,3 +185,26 @@ pub(super) async fn mark_started(store: &dyn Store, name: &str) -> Result<(), St
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// These keys are stored, and must never change.
+    #[test]
+    fn golden_build_without_a_setup_loads() {
+        let keys = [
+            0x8020, 0x8100, 0x8200, 0x8300, 0x8400, 0x8500, 0x8600, 0x8700, 0x8807,
+        ];
+        let stored = BTreeMap::from(keys.map(|key| (key, 0)));
+        let build = Build {
+            lacks_setup: true,
+            ..Build::new(Generation(7), false)
+        };
+        assert_eq!(Build::take_from(&mut stored.clone()), Some(build));
+
+        let mut written = BTreeMap::new();
+        build.insert_into(&mut written);
+        assert_eq!(written, stored);
+    }
+}

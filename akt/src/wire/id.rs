@@ -217,3 +217,14 @@ const fn answer_alike(one: &Method, other: &Method) -> bool {
     }
     one.answers(other.id)
 }
+
+/// Returns `true` if two kinds differ at most in their package and their type arguments, as
+/// `Account` and `bank.Account<Smtp>` do.
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+pub(crate) fn is_same_type_name(first: &str, second: &str) -> bool {
+    fn type_name(kind: &str) -> &str {
+        let name = kind.split_once('<').map_or(kind, |(name, _)| name);
+        name.rsplit_once('.').map_or(name, |(_, name)| name)
+    }
+    type_name(first) == type_name(second)
+}

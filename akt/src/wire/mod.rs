@@ -68,6 +68,8 @@ pub(crate) use fingerprint::fold_fingerprint;
 #[cfg(feature = "saga")]
 pub(crate) use fingerprint::has_check;
 pub(crate) use id::KindId;
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+pub(crate) use id::is_same_type_name;
 pub use id::stable_id;
 #[cfg(feature = "cluster")]
 pub(crate) use key::KeyField;

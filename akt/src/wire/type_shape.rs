@@ -165,6 +165,12 @@ impl TypeShape {
         variants
     }
 
+    /// Returns `true` if the type has a struct or an enum at any depth.
+    pub(crate) fn has_message(&self) -> bool {
+        let mut parts = self.0.iter();
+        parts.any(|part| matches!(part.form, Form::Struct | Form::Enum))
+    }
+
     /// Says why this type would fail to read a value of the type `sent`, or would lose one of its fields.
     pub(crate) fn problem_reading(&self, sent: &Self) -> Option<String> {
         let mut compared = BTreeSet::new();

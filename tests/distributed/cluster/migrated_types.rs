@@ -9,12 +9,15 @@ use akt_tests::nodes::member;
 /// Declares a module with a release of `Meter`, whose migrated `Window` adds samples to the field `$sum`.
 macro_rules! release {
     ($module:ident, $sum:ident, $($types:item)*) => {
+        release!($module as "Meter", $sum, $($types)*);
+    };
+    ($module:ident as $name:literal, $sum:ident, $($types:item)*) => {
         mod $module {
             use super::*;
 
             $($types)*
 
-            #[grain(key = u64, name = "Meter")]
+            #[grain(key = u64, name = $name)]
             #[derive(Default)]
             struct Meter {
                 window: Window,
@@ -182,6 +185,16 @@ release!(converted, total,
     }
 );
 
+release!(renamed_kind as "Gauge", sum,
+    #[message] #[derive(Default)] struct Window { sum: u64, marks: Vec<Mark> }
+);
+release!(moved_kind as "fleet.Meter", sum,
+    #[message(name = "fleet.Window")] #[derive(Default)] struct Window { sum: u64, marks: Vec<Mark> }
+);
+release!(unrelated_kind as "Clock", sum,
+    #[message] #[derive(Default)] struct Window { sum: u64 }
+);
+
 const GRAINS: u64 = 20;
 
 fn joining(release: Release, name: &str, seed: &Node) -> NodeBuilder {
@@ -220,6 +233,8 @@ async fn change_that_loses_state_is_refused() {
         (renamed::RELEASE, r#"#[rename_from = "sum"]"#),
         (renamed_variant::RELEASE, r#"#[rename_from = "Gap"]"#),
         (other_type::RELEASE, "`string` cannot be read from `u32`"),
+        (renamed_kind::RELEASE, r#"keep the name "Meter""#),
+        (moved_kind::RELEASE, r#"keep the name "Meter""#),
     ]
     .into_iter()
     .enumerate()
@@ -274,4 +289,23 @@ async fn accepted_change_needs_the_setting_only_on_its_first_node() {
     for node in [second, new, old] {
         node.shutdown().await;
     }
+}
+
+#[tokio::test]
+async fn new_kind_starts_unless_it_seems_to_replace_another() {
+    let old = first_node().await;
+    let other_program = joining(unrelated_kind::RELEASE, "other", &old);
+    other_program.start().await.unwrap().shutdown().await;
+    let both = (first::RELEASE.host)(joining(moved_kind::RELEASE, "both", &old));
+    both.start().await.unwrap().shutdown().await;
+
+    let accepting = joining(renamed_kind::RELEASE, "new", &old).accept_schema("Gauge");
+    let new = accepting.start().await.unwrap();
+    old.shutdown().await;
+    let restarted = joining(renamed_kind::RELEASE, "restarted", &new);
+    let restarted = restarted.start().await.unwrap();
+    new.shutdown().await;
+    let rolled_back = joining(first::RELEASE, "rolled-back", &restarted);
+    rolled_back.start().await.unwrap().shutdown().await;
+    restarted.shutdown().await;
 }

@@ -71,7 +71,9 @@ pub(in crate::grain) enum Request {
 /// The migrated types of a kind that a node hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub(in crate::grain) struct MigratedKind {
-    pub(in crate::grain) kind: KindId,
+    pub(in crate::grain) name: String,
+    /// The similar kinds that had run in the cluster when the node started. One may return in a rollback.
+    pub(in crate::grain) similar: Vec<String>,
     pub(in crate::grain) fields: Vec<TypeShape>,
     /// The fields in the other releases that had run in the cluster when the node started, newest first.
     pub(in crate::grain) earlier: Vec<Vec<TypeShape>>,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! format 1 = checksum:u64 payload                              numbers are little-endian
-//! format 2 = checksum:u64 fingerprint:u64 encoding:u8 payload  encoding: 0 archived, 1 named
+//! format 2 = checksum:u64 fingerprint:u64 encoding:u8 payload  encoding: 0 archived, 1 or 2 named
 //! ```
 //!
 //! All records of a queue have the same format, given by the format tag in its head. In format 1,
@@ -14,13 +14,16 @@
 
 use xxhash_rust::xxh3::Xxh3;
 
-use crate::wire::{AlignedBuffer, DecodeError, EncodeError, Encoding, Wire, fingerprint};
+use crate::wire::differences::SkippedSetField;
+use crate::wire::{AlignedBuffer, DecodeError, EncodeError, Encoding, Marking, Wire, fingerprint};
 
 /// The format tag of a queue in format 2.
 pub(super) const FORMAT_2: u64 = u64::from_le_bytes(*b"akt.dq.2");
 
 const ARCHIVED: u8 = 0;
-const NAMED: u8 = 1;
+/// Version 0.1 wrote this, and marked no field as set.
+const NAMED_WITHOUT_MARKS: u8 = 1;
+const NAMED: u8 = 2;
 
 /// A serialized message.
 pub(super) struct Record<'a> {
@@ -40,6 +43,7 @@ impl<'a> Record<'a> {
         buffer: &'a mut AlignedBuffer,
     ) -> Result<Self, EncodeError> {
         buffer.clear();
+        buffer.marking = Some(Marking::Optional);
         let is_readable = message.encode_named(None, buffer).is_ok()
             && M::decode_named(buffer.as_slice(), None).is_ok();
         let encoding = if is_readable {
@@ -56,9 +60,20 @@ impl<'a> Record<'a> {
         })
     }
 
+    /// Fails if the message sets a field that `M` lacks, since it would be delivered without that field.
     pub(super) fn decode<M: Wire>(&self) -> Result<M, DecodeError> {
         match self.encoding {
-            Encoding::Named => M::decode_named(self.payload, None),
+            Encoding::Named => {
+                let search = SkippedSetField::search();
+                let message = M::decode_named(self.payload, None)?;
+                match search.finish() {
+                    Some(field) => Err(DecodeError::Version {
+                        type_name: std::any::type_name::<M>(),
+                        reason: format!("it sets the unknown field `{field}`").into(),
+                    }),
+                    None => Ok(message),
+                }
+            }
             Encoding::Archived if self.fingerprint == fingerprint::<M>() => M::decode(self.payload),
             Encoding::Archived => Err(DecodeError::Version {
                 type_name: std::any::type_name::<M>(),
@@ -89,7 +104,9 @@ impl<'a> Record<'a> {
         }
         let (fingerprint, encoding, payload) = match body.split_first_chunk() {
             Some((hash, [ARCHIVED, payload @ ..])) => (hash, Encoding::Archived, payload),
-            Some((hash, [NAMED, payload @ ..])) => (hash, Encoding::Named, payload),
+            Some((hash, [NAMED | NAMED_WITHOUT_MARKS, payload @ ..])) => {
+                (hash, Encoding::Named, payload)
+            }
             _ => return Err("invalid record header"),
         };
         Ok(Self {

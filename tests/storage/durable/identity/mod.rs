@@ -19,7 +19,7 @@ use crate::durable::fixtures::*;
 use crate::durable::stored_schema::overwrite;
 
 /// The keys of the records that akt 0.1 did not write.
-const PROGRAM_RECORDS: [&str; 2] = ["akt.kinds", "akt.projections"];
+const PROGRAM_RECORDS: [&str; 3] = ["akt.kinds", "akt.projections", "akt.actor bank.Till"];
 
 /// Each step starts a node and stops it.
 #[derive(Debug, Clone, Copy)]
@@ -47,7 +47,7 @@ struct Deploys {
 
 /// A key and a field belong to a kind, so a program cannot have two of them side by side.
 fn has_own_name(thing: Thing) -> bool {
-    !matches!(thing, Thing::Key | Thing::Field)
+    !matches!(thing, Thing::Key | Thing::Field | Thing::ActorField)
 }
 
 /// A task's type must stay registered while a task is stored.
@@ -221,7 +221,7 @@ impl World {
         let node = self.release(&[Changed]).accept_schema("bank.Another");
         let mut results = vec![self.deploy(node, &[Changed]).await];
         // A durable actor is not registered, so only its spawn can be refused.
-        if self.thing != Thing::Actor {
+        if !matches!(self.thing, Thing::Actor | Thing::ActorField) {
             let checked = self.release(&[Changed]).check_schema().await;
             results.push(checked.map(drop).map_err(|error| error.to_string()));
         }
@@ -249,7 +249,11 @@ async fn check_table(backend: Backend) {
     for change in CHANGES {
         for thing in Thing::ALL.into_iter().filter(|it| (change.applies_to)(*it)) {
             let mut steps = vec![Starts(&[First]), Starts(&[Old])];
-            steps.extend((backend == Backend::OfEarlierRelease).then_some(Downgraded));
+            if backend == Backend::OfEarlierRelease {
+                steps.push(Downgraded);
+                // Only a record has the old fields of an actor, so the upgrade of akt must come first.
+                steps.extend((thing == Thing::ActorField).then_some(Starts(&[Old])));
+            }
             steps.extend(change.steps);
 
             let mut world = World::new(thing, backend);

@@ -37,6 +37,12 @@ async fn golden_file_loads() {
             SecondProgram,
         ),
         (Thing::Key, "bank.Seat", "stored-key-shape-1.bin", Refused),
+        (
+            Thing::ActorField,
+            "akt.actor bank.Till",
+            "actor-fields-1.bin",
+            Refused,
+        ),
     ] {
         let mut world = World::new(thing, Backend::Plain);
         world.take(Starts(&[First])).await.unwrap();

@@ -14,6 +14,8 @@ pub enum Thing {
     Package,
     Saga,
     Actor,
+    /// A field of a durable actor.
+    ActorField,
     Task,
     Projection,
     Part,
@@ -38,10 +40,11 @@ pub enum Form {
 }
 
 macro_rules! counter {
-    ($name:ident, $attribute:meta, $field:ident $(, $($others:tt)*)?) => {
+    ($name:ident, $attribute:meta, $(#[$mark:meta])* $field:ident $(, $($others:tt)*)?) => {
         #[$attribute]
         #[derive(Default)]
         struct $name {
+            $(#[$mark])*
             $field: u64,
             $($($others)*)?
         }
@@ -73,6 +76,18 @@ counter!(
 counter!(Till, actor(name = "bank.Till", durable), balance);
 counter!(Drawer, actor(name = "bank.Drawer", durable), balance);
 counter!(FixedDrawer, actor(name = "bank.Till", durable), balance);
+counter!(
+    CashTill,
+    actor(name = "bank.Till", durable),
+    #[default]
+    cash
+);
+counter!(
+    FixedCashTill,
+    actor(name = "bank.Till", durable),
+    #[rename_from = "balance"]
+    cash
+);
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]
 struct ByTenant {
@@ -219,11 +234,12 @@ pub fn unchanged(node: NodeBuilder) -> NodeBuilder {
 }
 
 impl Thing {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Kind,
         Self::Package,
         Self::Saga,
         Self::Actor,
+        Self::ActorField,
         Self::Task,
         Self::Projection,
         Self::Part,
@@ -238,6 +254,7 @@ impl Thing {
             Self::Package => (r#"keep the name "bank.Purse""#, "ledger.Purse"),
             Self::Saga => (r#"keep the name "bank.Transfer""#, "bank.Payment"),
             Self::Actor => (r#"keep the name "bank.Till""#, "bank.Drawer"),
+            Self::ActorField => (r#"#[rename_from = "balance"]"#, "bank.Till"),
             Self::Task => ("`Export` is not registered", "bank.Orders"),
             Self::Projection => (r#"add `.renamed_from("mails")`"#, "receipts"),
             Self::Part => (
@@ -261,7 +278,7 @@ impl Thing {
                 (Self::Saga, _) if is_old => node.saga::<Transfer>(),
                 (Self::Saga, Form::Fixed) => node.saga::<FixedPayment>(),
                 (Self::Saga, _) => node.saga::<Payment>(),
-                (Self::Actor, _) => node,
+                (Self::Actor | Self::ActorField, _) => node,
                 (Self::Task, _) if is_old => node.task::<Export>(),
                 (Self::Task, Form::Fixed) => node.task::<FixedUpload>(),
                 (Self::Task, _) => node.task::<Upload>(),
@@ -299,7 +316,9 @@ impl Thing {
     pub async fn exercise(self, node: &Node, form: Form) -> Result<(), String> {
         let amount = if form == Form::First { 100 } else { 0 };
         let balance = match (self, form) {
-            (Self::Actor, _) => return exercise_actor(node, form, amount).await,
+            (Self::Actor | Self::ActorField, _) => {
+                return exercise_actor(self, node, form, amount).await;
+            }
             (_, Form::Changed | Form::Separate) | (Self::Field, Form::Fixed) => return Ok(()),
             (Self::Kind | Self::Package, Form::Fixed) => node.grain::<FixedWallet>(1).add(0).await,
             (Self::Kind | Self::Package, _) => node.grain::<Purse>(1).add(amount).await,
@@ -342,7 +361,7 @@ fn expect(what: &str, found: u64, expected: u64) -> Result<(), String> {
     Ok(())
 }
 
-async fn exercise_actor(node: &Node, form: Form, amount: u64) -> Result<(), String> {
+async fn exercise_actor(thing: Thing, node: &Node, form: Form, amount: u64) -> Result<(), String> {
     macro_rules! add {
         ($actor:ident, $path:literal, $amount:expr) => {{
             let actor = node.system().spawn($actor::default()).name($path).await;
@@ -352,6 +371,8 @@ async fn exercise_actor(node: &Node, form: Form, amount: u64) -> Result<(), Stri
     }
     let balance = match form {
         Form::First | Form::Old => add!(Till, "first", amount),
+        Form::Fixed if thing == Thing::ActorField => add!(FixedCashTill, "first", 0),
+        Form::Changed if thing == Thing::ActorField => add!(CashTill, "first", 1),
         Form::Fixed => add!(FixedDrawer, "first", 0),
         Form::Changed => add!(Drawer, "first", 1),
         Form::Separate => add!(Drawer, "second", 1),

@@ -88,9 +88,14 @@ fn defaults_and_renames_apply_and_rollback_loses_no_field() {
     run(async {
         let store = DeliveryStore::open(folder.file("a")).await.unwrap();
         push(&store, "q", original()).await;
-        push(&store, "q", extended(9)).await;
+        push(&store, "q", extended(1)).await;
         assert_eq!(read(&store, "q").await, Ok(vec![original(), original()]));
-        assert_eq!(read(&store, "q").await, Ok(vec![extended(1), extended(9)]));
+
+        push(&store, "q", extended(9)).await;
+        let refused = incompatible::<Original, Extended>();
+        assert_eq!(read(&store, "q").await, refused);
+        let expected = vec![extended(1), extended(1), extended(9)];
+        assert_eq!(read(&store, "q").await, Ok(expected));
     });
 }
 
@@ -152,5 +157,25 @@ fn format_2_golden_file_loads() {
             Ok(vec![extended(1), extended(9)])
         );
         assert_eq!(read(&store, "archived").await, Ok(vec![sparse]));
+    });
+}
+
+/// `AKT_GOLDEN=write` creates the file if it is missing.
+#[test]
+fn golden_file_with_a_set_field_loads() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let golden = root.join("../tests/compat/delivery-marks-1.redb");
+    let folder = Folder::new();
+    run(async {
+        if env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") && !golden.exists() {
+            let store = DeliveryStore::open(&golden).await.unwrap();
+            push(&store, "q", extended(9)).await;
+            drop(store);
+            Database::open(&golden).unwrap().compact().unwrap();
+        }
+        fs::copy(&golden, folder.file("a")).unwrap();
+        let store = DeliveryStore::open(folder.file("a")).await.unwrap();
+        assert_eq!(read(&store, "q").await, Ok(vec![extended(9)]));
+        assert!(read::<Original>(&store, "q").await.is_err());
     });
 }

@@ -1,8 +1,8 @@
 //! Finds the added fields that would silently get a wrong value when an older value is read.
 
-use super::names::{MovedField, owner_name};
 use super::record::SchemaRecord;
 use crate::persistence::data::StoredKind;
+use crate::persistence::identity::field_names::{MovedField, owner_name};
 use crate::wire::differences::Differences;
 use crate::wire::{DefaultConflict, WireType};
 

@@ -5,12 +5,13 @@
 
 use std::collections::BTreeSet;
 
-use super::names::{Evidence, PossibleRename};
 use super::record::SchemaRecord;
+use super::recorded;
 use super::removal::DeclaredFields;
-use super::{begin_write, commit, recorded};
 use crate::actor::StoreError;
 use crate::persistence::data::StoredKind;
+use crate::persistence::identity::field_names::{Evidence, PossibleRename};
+use crate::persistence::identity::record::{begin_write, commit};
 use crate::wire::differences::Replaced;
 
 /// Each field is `Owner::name`. This is part of the stored format.

@@ -13,7 +13,6 @@ mod added;
 mod calls;
 mod entries;
 mod migration;
-mod names;
 mod orphans;
 pub(crate) mod programs;
 mod record;
@@ -29,14 +28,15 @@ use self::record::SchemaRecord;
 pub(crate) use self::tasks::TaskType;
 pub(crate) use self::values::{Embedded, Finding, ValueCheck};
 use super::{DataError, StoredEntity, StoredKind, read};
-use crate::actor::{ActorPath, StoreError, StoreErrorKind};
+use crate::actor::{ActorPath, StoreError};
 use crate::base::limits::STORE_PAGE;
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
-use crate::persistence::format::{SCHEMA_KIND, rejected};
-use crate::persistence::journal::{bounded, inspectable, unavailable};
-use crate::persistence::store::{EntityId, ListedEntity, RecordId, Snapshot, Write, WriteOutcome};
-use crate::persistence::{Store, identity};
+use crate::persistence::Store;
+use crate::persistence::identity::mismatch;
+use crate::persistence::identity::record::{begin_write, commit, stored_record};
+use crate::persistence::journal::inspectable;
+use crate::persistence::store::{EntityId, ListedEntity, RecordId};
 use crate::wire::UNKNOWN_KEY_FIELDS;
 
 /// How many grains of a kind are checked even after the deadline.
@@ -99,34 +99,10 @@ pub struct UnregisteredKind {
     pub same_schema: Vec<&'static str>,
 }
 
-fn record_id(kind: &str) -> EntityId {
-    EntityId::new(SCHEMA_KIND, kind.to_owned())
-}
-
 /// An unreadable record counts as missing, so the next start replaces it.
 async fn recorded(store: &dyn Store, kind: &str) -> Result<Option<SchemaRecord>, StoreError> {
     let stored = stored_record(store, kind).await?;
     Ok(stored.as_deref().and_then(SchemaRecord::decode))
-}
-
-async fn stored_record(store: &dyn Store, key: &str) -> Result<Option<Bytes>, StoreError> {
-    let row = read(inspectable(store)?.read(&record_id(key))).await?;
-    Ok(row.and_then(|row| row.snapshot.state))
-}
-
-/// Fences the other writers of a record, and returns the write that replaces it.
-async fn begin_write(
-    store: &dyn Store,
-    key: &str,
-    replace: impl FnOnce(Option<Bytes>) -> Result<Bytes, StoreError>,
-) -> Result<Write, StoreError> {
-    let id = record_id(key);
-    let row = bounded(store.activate(vec![id.clone()])).await?.pop();
-    let row = row.unwrap_or_default();
-    let mut write = Write::new(id, row.epoch, row.sequence);
-    let state = Some(replace(row.snapshot.state)?);
-    write.snapshot = Some(Snapshot { state, event: 0 });
-    Ok(write)
 }
 
 /// Returns `true` if a grain of the kind has a state, events or a waiting call.
@@ -165,7 +141,7 @@ impl StoredKind {
         SchemaRecord::of(self).fingerprint()
     }
 
-    /// Fails with [`StoreErrorKind::Config`] if the store cannot hold the kind's collections.
+    /// Fails with a configuration error if the store cannot hold the kind's collections.
     pub(crate) async fn check_entry_store(&self) -> Result<(), StoreError> {
         if self.types.options().has_collections {
             crate::persistence::generations::entry_store(self.store().await?)?;
@@ -173,7 +149,7 @@ impl StoredKind {
         Ok(())
     }
 
-    /// Fails with [`StoreErrorKind::Config`] if the running code would misread stored data.
+    /// Fails with a configuration error if the running code would misread stored data.
     /// `other_hosts` is awaited only if the schema is new.
     pub(crate) async fn check_schema(
         &self,
@@ -355,11 +331,6 @@ impl StoredKind {
     }
 }
 
-fn mismatch(kind: &str, problem: &str) -> StoreError {
-    let problem = format!("`{kind}` does not match its stored data: {problem}");
-    identity::refusal(kind, problem, "to start anyway")
-}
-
 async fn check_grain(
     check: &ValueCheck,
     entity: &StoredEntity,
@@ -405,20 +376,6 @@ pub(crate) async fn save(
     commit(store, writes).await
 }
 
-async fn commit(store: &dyn Store, writes: Vec<Write>) -> Result<(), StoreError> {
-    if writes.is_empty() {
-        return Ok(());
-    }
-    let outcomes = bounded(store.commit(writes)).await?;
-    if outcomes.contains(&WriteOutcome::Conflict) {
-        return Err(unavailable("another node is recording its schemas"));
-    }
-    if outcomes.contains(&WriteOutcome::NoKey) {
-        return Err(rejected("cannot read the data key of a schema"));
-    }
-    Ok(())
-}
-
 /// Returns the stored kinds that are not among `kinds`.
 pub(crate) async fn unregistered(
     store: &dyn Store,
@@ -449,6 +406,7 @@ pub(crate) async fn unregistered(
 pub(crate) async fn refuse_first_encryption(
     system: &crate::system::ActorSystem,
 ) -> Result<(), StoreError> {
+    use crate::actor::StoreErrorKind;
     use crate::persistence::encryption::Encryption;
     use crate::persistence::format::ENCRYPTION_KIND;
     use crate::persistence::{StoreSource, listing};

@@ -37,7 +37,7 @@ impl StoredKind {
             if !programs.is_left_by(program, &stored) {
                 continue;
             }
-            let has_same_name = identity::is_same_type_name(kind, &stored);
+            let has_same_name = crate::wire::is_same_type_name(kind, &stored);
             let is_similar = match recorded(store, &stored).await? {
                 // Grains with another type of key cannot be these.
                 Some(record) if record.key != current.key => false,

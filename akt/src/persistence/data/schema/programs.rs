@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::{begin_write, commit, stored_record};
 use crate::actor::StoreError;
+use crate::persistence::identity::record::{begin_write, commit, stored_record};
 use crate::persistence::store::Write;
 use crate::persistence::{Store, format};
 use crate::wire::Arguments;

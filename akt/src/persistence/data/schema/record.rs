@@ -7,11 +7,11 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::RunningSchema;
 use super::migration::Migration;
-use super::names::{Evidence, FieldNames, PossibleRename, owner_name};
 use super::removal::DeclaredFields;
 use crate::actor::StoreError;
 use crate::persistence::data::StoredKind;
 use crate::persistence::format;
+use crate::persistence::identity::field_names::{Evidence, FieldNames, PossibleRename};
 use crate::wire::{Arguments, KeyLabel, WireType, key_conflict, stable_id};
 
 /// How many schemas a record remembers. An older one is checked like a new one.
@@ -117,22 +117,15 @@ impl SchemaRecord {
         let types = &kind.types;
         let schema = types.schema();
         let map_keys = schema.map_keys();
+        let mut fields = FieldNames::of_state(&schema);
         let key = schema.key.unwrap_or_default();
         let mut numbers = vec![
             u64::from(schema.version),
             types.options().snapshot_version,
             schema.events.unwrap_or(0),
         ];
-        let mut fields = FieldNames::default();
-        let owner = owner_name("Self", schema.version);
         for (name, fingerprint) in schema.fields {
             numbers.extend([stable_id(name), fingerprint]);
-            fields.add(&owner, name, &schema.renamed);
-        }
-        fields.add_dropped(&owner, &schema.dropped);
-        let roots = schema.types.iter().map(|(_, ty)| *ty);
-        for root in roots.chain(schema.event_type) {
-            fields.add_type(root);
         }
         let tasks = kind.task_types();
         for (name, task) in &tasks {
@@ -260,7 +253,7 @@ impl SchemaRecord {
                 if self.rolled_back_to().is_some() {
                     describe_rolled_back(rename)
                 } else {
-                    describe_undeclared(rename)
+                    rename.describe_undeclared()
                 }
             }),
             undeclared_in_use: None,
@@ -286,7 +279,7 @@ impl SchemaRecord {
             let found = renames
                 .iter()
                 .find(|it| it.evidence == Evidence::Undeclared);
-            found.map(describe_undeclared)
+            found.map(PossibleRename::describe_undeclared)
         };
         if let Some(last) = self.rolled_back_to() {
             let renames = last.fields.possible_renames(&current.all.fields);
@@ -419,21 +412,6 @@ fn add_handlers(kind: &StoredKind, fields: &mut FieldNames) -> Vec<u64> {
         fields.add_type(WireType::described_by(signature.types.describe_reply));
     }
     numbers
-}
-
-fn describe_undeclared(rename: &PossibleRename) -> String {
-    let owner = &rename.owner;
-    let old = &rename.fields.old;
-    let new = &rename.fields.new;
-    let otherwise = if owner.ends_with("()") {
-        "remove the one argument and add the other in separate releases".to_owned()
-    } else {
-        format!("give the value up with `drop_fields(\"{old}\")`")
-    };
-    format!(
-        "`{owner}` has `{new}` where the last release writes `{old}`; put \
-         `#[rename_from = \"{old}\"]` on `{new}`, or {otherwise}"
-    )
 }
 
 /// The field is most likely not renamed, so the advice is to rule out that it is stored.

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::names::owner_name;
 use super::record::SchemaRecord;
 use super::{Extent, MIN_CHECKED, Scan};
 use crate::actor::StoreError;
 use crate::base::text::Sanitized;
 use crate::persistence::data::{DataError, StoredEntity, StoredKind};
 use crate::persistence::identity;
+use crate::persistence::identity::field_names::owner_name;
 use crate::wire::{Member, WireType};
 
 /// The fields of a kind's state, events and tasks, each as `Owner::name`.

@@ -8,11 +8,11 @@ use futures_util::future::BoxFuture;
 
 use super::added::AddedFields;
 use super::entries::unstorable_entry;
-use super::names::{Evidence, PossibleRename};
 use crate::actor::{StoreErrorKind, StoredSchema};
 use crate::persistence::data::collections::StoredCollection;
 use crate::persistence::data::{DataError, StoredEntity, read};
 use crate::persistence::format;
+use crate::persistence::identity::field_names::{Evidence, PossibleRename};
 use crate::persistence::store::{Activation, PageLimit, Snapshot};
 use crate::wire::differences::{Differences, Replaced, observe};
 use crate::wire::{NamedError, NamedReader, WireType, is_well_formed};

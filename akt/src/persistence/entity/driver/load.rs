@@ -59,11 +59,24 @@ async fn check_for_lost_data(
         sequence: stored.sequence,
     };
     entity.journal.note_load(&entity.system, row, began).await;
-    if stored.sequence == 0 && entity.actor.base().owner().is_none() {
-        let journal = &entity.journal;
-        Box::pin(journal.check_for_orphan(&entity.system, &entity.id, entity.options.describe))
-            .await?;
+    // A node has checked the kinds of its grains at its start.
+    if entity.actor.base().owner().is_none() {
+        Box::pin(check_actor_identity(entity, stored)).await?;
     }
+    Ok(())
+}
+
+async fn check_actor_identity(entity: &Entity, stored: &Activation) -> Result<(), StoreError> {
+    let journal = &entity.journal;
+    let system = &entity.system;
+    let id = &entity.id;
+    let describe = entity.options.describe;
+    if stored.sequence == 0 {
+        journal.check_for_orphan(system, id, describe).await?;
+    }
+    journal
+        .check_actor_fields(system, &id.kind, describe)
+        .await?;
     Ok(())
 }
 

@@ -11,16 +11,16 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use super::journal::{Journal, bounded};
-use super::store::{EntityId, InspectableStore};
-use super::{StoreError, format, identity};
-use crate::actor::{ActorPath, StoredSchema};
+use crate::actor::{ActorPath, StoreError, StoredSchema};
 use crate::base::limits::STORE_PAGE;
+use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::store::{EntityId, InspectableStore};
+use crate::persistence::{format, identity};
 use crate::system::ActorSystem;
-use crate::wire::inspect;
+use crate::wire::{inspect, is_same_type_name};
 
 #[derive(Default)]
-pub(super) struct RenameChecks {
+pub(in crate::persistence) struct RenameChecks {
     /// The stored kinds that resemble each kind, as of its first new actor. Most kinds have none, so
     /// their later actors cost no read.
     similar: Mutex<BTreeMap<Arc<str>, Vec<String>>>,
@@ -28,7 +28,7 @@ pub(super) struct RenameChecks {
 
 impl Journal {
     /// Fails if an actor that has no stored data has some under another name.
-    pub(super) async fn check_for_orphan(
+    pub(in crate::persistence) async fn check_for_orphan(
         &self,
         system: &ActorSystem,
         actor: &EntityId,
@@ -79,9 +79,7 @@ async fn similar_kinds(
         if other == kind || format::is_internal_kind(&other) {
             continue;
         }
-        if identity::is_same_type_name(kind, &other)
-            || shares_a_field(store, &other, &schema).await?
-        {
+        if is_same_type_name(kind, &other) || shares_a_field(store, &other, &schema).await? {
             similar.push(other);
         }
     }
@@ -110,7 +108,7 @@ async fn shares_a_field(
     Ok(names.any(|name| stored.field(name).is_some()))
 }
 
-async fn first_actor(
+pub(super) async fn first_actor(
     store: &dyn InspectableStore,
     kind: &str,
 ) -> Result<Option<EntityId>, StoreError> {

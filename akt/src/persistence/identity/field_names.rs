@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::actor::StoredSchema;
 use crate::persistence::ordered::layout::moved_variant;
 use crate::wire::differences::Replaced;
 use crate::wire::{Member, WireType};
@@ -18,7 +19,7 @@ const MAP_KEY: &str = "akt.map ";
 /// Each entry is `Owner::name`, followed by `|former` for each former name. A dropped field has only
 /// a former name. The owner is a type, a variant or a handler. This is part of the stored format.
 #[derive(Default, PartialEq, Eq)]
-pub(super) struct FieldNames(pub(super) BTreeSet<String>);
+pub(in crate::persistence) struct FieldNames(pub(in crate::persistence) BTreeSet<String>);
 
 struct Field<'a> {
     owner: &'a str,
@@ -53,14 +54,31 @@ impl<'a> Field<'a> {
 }
 
 /// A name that the code no longer reads, and a field that may have had it.
-pub(super) struct PossibleRename {
-    pub(super) owner: String,
-    pub(super) fields: Replaced,
-    pub(super) evidence: Evidence,
+pub(in crate::persistence) struct PossibleRename {
+    pub(in crate::persistence) owner: String,
+    pub(in crate::persistence) fields: Replaced,
+    pub(in crate::persistence) evidence: Evidence,
+}
+
+impl PossibleRename {
+    pub(in crate::persistence) fn describe_undeclared(&self) -> String {
+        let owner = &self.owner;
+        let old = &self.fields.old;
+        let new = &self.fields.new;
+        let otherwise = if owner.ends_with("()") {
+            "remove the one argument and add the other in separate releases".to_owned()
+        } else {
+            format!("give the value up with `drop_fields(\"{old}\")`")
+        };
+        format!(
+            "`{owner}` has `{new}` where the last release writes `{old}`; put \
+             `#[rename_from = \"{old}\"]` on `{new}`, or {otherwise}"
+        )
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Evidence {
+pub(in crate::persistence) enum Evidence {
     /// A type has lost the one field and gained the other, and declares neither change.
     Undeclared,
     /// Both belong to the same type, and only values from before the last release can be affected.
@@ -72,14 +90,14 @@ pub(super) enum Evidence {
 }
 
 /// One owner has lost a field without a declaration, and another has gained one with the same name.
-pub(super) struct MovedField {
-    pub(super) name: String,
-    pub(super) from: String,
-    pub(super) to: String,
+pub(in crate::persistence) struct MovedField {
+    pub(in crate::persistence) name: String,
+    pub(in crate::persistence) from: String,
+    pub(in crate::persistence) to: String,
 }
 
 /// Returns the owner of a type's fields. A new version converts them explicitly, so it is another.
-pub(super) fn owner_name(name: &str, version: u32) -> String {
+pub(in crate::persistence) fn owner_name(name: &str, version: u32) -> String {
     if version > 1 {
         format!("{name} (version {version})")
     } else {
@@ -88,21 +106,36 @@ pub(super) fn owner_name(name: &str, version: u32) -> String {
 }
 
 impl FieldNames {
+    /// Returns the fields of a state and of its events, at any depth.
+    pub(in crate::persistence) fn of_state(schema: &StoredSchema) -> Self {
+        let mut fields = Self::default();
+        let owner = owner_name("Self", schema.version);
+        for name in schema.fields.keys() {
+            fields.add(&owner, name, &schema.renamed);
+        }
+        fields.add_dropped(&owner, &schema.dropped);
+        let roots = schema.types.iter().map(|(_, ty)| *ty);
+        for root in roots.chain(schema.event_type) {
+            fields.add_type(root);
+        }
+        fields
+    }
+
     /// Adds a field, with its former names if it is among the `renamed` ones.
-    pub(super) fn add(&mut self, owner: &str, name: &str, renamed: &[&str]) {
+    pub(in crate::persistence) fn add(&mut self, owner: &str, name: &str, renamed: &[&str]) {
         let is_own = |names: &&str| names.split('|').next() == Some(name);
         let names = renamed.iter().copied().find(is_own).unwrap_or(name);
         self.0.insert(format!("{owner}::{names}"));
     }
 
-    pub(super) fn add_dropped(&mut self, owner: &str, names: &[&str]) {
+    pub(in crate::persistence) fn add_dropped(&mut self, owner: &str, names: &[&str]) {
         for name in names {
             self.0.insert(format!("{owner}::|{name}"));
         }
     }
 
     /// Adds the fields of a type, at any depth.
-    pub(super) fn add_type(&mut self, root: WireType) {
+    pub(in crate::persistence) fn add_type(&mut self, root: WireType) {
         for message in root.messages() {
             let type_name = owner_name(&message.name, message.version.unwrap_or(1));
             let mut owner = type_name.clone();
@@ -130,16 +163,16 @@ impl FieldNames {
         }
     }
 
-    pub(super) fn add_map_key(&mut self, field: &str, layout: &str) {
+    pub(in crate::persistence) fn add_map_key(&mut self, field: &str, layout: &str) {
         self.0.insert(format!("{MAP_KEY}{field} {layout}"));
     }
 
-    pub(super) fn map_keys(&self) -> impl Iterator<Item = &String> {
+    pub(in crate::persistence) fn map_keys(&self) -> impl Iterator<Item = &String> {
         self.0.iter().filter(|entry| entry.starts_with(MAP_KEY))
     }
 
     /// Describes a variant in a map's key that `current` encodes differently.
-    pub(super) fn moved_map_key(&self, current: &Self) -> Option<String> {
+    pub(in crate::persistence) fn moved_map_key(&self, current: &Self) -> Option<String> {
         self.map_keys().find_map(|entry| {
             let (field, before) = entry.strip_prefix(MAP_KEY)?.split_once(' ')?;
             let prefix = format!("{MAP_KEY}{field} ");
@@ -151,14 +184,14 @@ impl FieldNames {
         })
     }
 
-    pub(super) fn has_variant_alias_beyond(&self, current: &Self) -> bool {
+    pub(in crate::persistence) fn has_variant_alias_beyond(&self, current: &Self) -> bool {
         self.0
             .difference(&current.0)
             .any(|it| it.starts_with(VARIANT))
     }
 
     /// Returns a field that `other` lacks and drops.
-    pub(super) fn first_dropped_by(&self, other: &Self) -> Option<String> {
+    pub(in crate::persistence) fn first_dropped_by(&self, other: &Self) -> Option<String> {
         let kept = other.fields();
         let found = self.fields().into_iter().find(|field| {
             other
@@ -170,7 +203,7 @@ impl FieldNames {
     }
 
     /// Returns the fields without versions and former names, as they are in the `fields` of a schema record.
-    pub(super) fn plain(&self) -> Self {
+    pub(in crate::persistence) fn plain(&self) -> Self {
         let fields = self.fields().into_iter().filter(|it| !it.name.is_empty());
         let entries = fields.map(|Field { owner, name, .. }| {
             let (type_name, rest) = owner.split_once(" (version ").unwrap_or((owner, ""));
@@ -181,7 +214,7 @@ impl FieldNames {
     }
 
     /// Returns each field that is not dropped, as `Owner::name`.
-    pub(super) fn paths(&self) -> Vec<String> {
+    pub(in crate::persistence) fn paths(&self) -> Vec<String> {
         let fields = self.fields().into_iter().filter(|it| !it.name.is_empty());
         fields
             .map(|it| format!("{}::{}", it.owner, it.name))
@@ -189,7 +222,7 @@ impl FieldNames {
     }
 
     /// Returns `true` if the field `Owner::name` is declared as renamed or as dropped.
-    pub(super) fn has_former_name(&self, path: &str) -> bool {
+    pub(in crate::persistence) fn has_former_name(&self, path: &str) -> bool {
         let (owner, name) = path.rsplit_once("::").unwrap_or_default();
         let mut fields = self.fields().into_iter();
         fields.any(|it| it.owner == owner && it.former.contains(&name))
@@ -199,7 +232,7 @@ impl FieldNames {
         self.0.iter().filter_map(|it| Field::parse(it)).collect()
     }
 
-    pub(super) fn moved_fields(&self, current: &Self) -> Vec<MovedField> {
+    pub(in crate::persistence) fn moved_fields(&self, current: &Self) -> Vec<MovedField> {
         let before = self.fields();
         let now = current.fields();
         let mut moved = Vec::new();
@@ -221,7 +254,7 @@ impl FieldNames {
         moved
     }
 
-    pub(super) fn possible_renames(&self, current: &Self) -> Vec<PossibleRename> {
+    pub(in crate::persistence) fn possible_renames(&self, current: &Self) -> Vec<PossibleRename> {
         let before = self.fields();
         let now = current.fields();
         let is_gained = |field: &&Field<'_>| {

@@ -4,11 +4,16 @@
 //! | Stored thing | Is compared with the store in |
 //! |---|---|
 //! | A kind or a saga, with its key, fields, calls and tasks | `persistence::data::schema` |
-//! | A durable actor | [`renamed_actors`](super::renamed_actors) |
+//! | A durable actor | [`actor_names`] and [`actor_fields`] |
 //! | A projection or a part | `projection::identity` |
 //! | The home of a grain | `grain::durable::rehomed` |
 //!
 //! A migrated field is not stored, so `grain::migrated_types` compares it with the running nodes.
+
+pub(super) mod actor_fields;
+pub(super) mod actor_names;
+pub(super) mod field_names;
+pub(super) mod record;
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -40,15 +45,10 @@ pub(crate) fn refusal(name: &str, problem: impl Display, exception: &str) -> Sto
     StoreError::new(StoreErrorKind::Config, detail)
 }
 
-/// Returns `true` if two kinds differ at most in their package and their type arguments, as
-/// `Account` and `bank.Account<Smtp>` do.
-pub(super) fn is_same_type_name(first: &str, second: &str) -> bool {
-    type_name(first) == type_name(second)
-}
-
-fn type_name(kind: &str) -> &str {
-    let name = kind.split_once('<').map_or(kind, |(name, _)| name);
-    name.rsplit_once('.').map_or(name, |(_, name)| name)
+/// Refuses a type that would misread the stored data of its kind.
+pub(super) fn mismatch(kind: &str, problem: &str) -> StoreError {
+    let problem = format!("`{kind}` does not match its stored data: {problem}");
+    refusal(kind, problem, "to start anyway")
 }
 
 /// Says how the type that is named `kind` gets the data that is stored under the name `stored`.
