@@ -6,16 +6,17 @@ use std::collections::BTreeMap;
 
 use super::names::{Scope, documented, pascal_case, property, quoted};
 use super::routes::{ClientKind, Mode, Route};
-use super::serde_types;
 use crate::http::operation::{Input, Operation};
-use crate::wire::json::{Body, Direction, Field, Fields, NamedType, Shape, Shapes, Variant};
+use crate::wire::json::{
+    Direction, Field, JsonType, MapForm, NamedType, OtherProperties, Property, Shape, Shapes,
+    VariantType,
+};
 
 pub(super) fn write(shapes: &Shapes, kinds: &[ClientKind<'_>]) -> String {
     let mut writer = Writer {
         shapes,
         scope: Scope::default(),
         names: BTreeMap::new(),
-        serde_names: BTreeMap::new(),
         types: Vec::new(),
     };
     let mut scope = Scope::default();
@@ -47,26 +48,17 @@ pub(super) fn write(shapes: &Shapes, kinds: &[ClientKind<'_>]) -> String {
 }
 
 /// Puts declarations in braces, and indents them.
-pub(super) fn block(declarations: &[String]) -> String {
+fn block(declarations: &[String]) -> String {
     format!(
         "{{\n  {}\n}}",
         declarations.join("\n").replace('\n', "\n  ")
     )
 }
 
-/// A request may omit optional fields, but a response has all of them.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct MessageType {
-    index: usize,
-    direction: Direction,
-}
-
 struct Writer<'a> {
     shapes: &'a Shapes,
     scope: Scope,
-    names: BTreeMap<MessageType, String>,
-    /// The types of the messages that serde converts, by Rust name.
-    serde_names: BTreeMap<(&'static str, Direction), String>,
+    names: BTreeMap<(NamedType, Direction), String>,
     types: Vec<String>,
 }
 
@@ -126,7 +118,10 @@ impl Writer<'_> {
 
     fn input(&mut self, operation: &Operation) -> String {
         match &operation.input {
-            Input::Arguments(arguments) => self.fields(arguments, Direction::Input),
+            Input::Arguments(arguments) => {
+                let ty = self.shapes.describe_fields(arguments, Direction::Input);
+                self.of(&ty, Direction::Input)
+            }
             #[cfg(feature = "saga")]
             Input::Value(shape) => self.shape(shape, Direction::Input),
         }
@@ -145,159 +140,110 @@ impl Writer<'_> {
     }
 
     fn shape(&mut self, shape: &Shape, direction: Direction) -> String {
-        match shape {
-            Shape::Unit => "null".to_owned(),
-            Shape::Bool => "boolean".to_owned(),
-            Shape::Integer(integer) if integer.is_wide() => "bigint".to_owned(),
-            Shape::Integer(_) | Shape::F32 | Shape::F64 => "number".to_owned(),
-            Shape::Char | Shape::Text(_) | Shape::Uuid | Shape::Duration | Shape::Time => {
+        self.of(&self.shapes.describe(shape, direction), direction)
+    }
+
+    /// Returns the TypeScript type of the values that the client converts to or from `ty`.
+    fn of(&mut self, ty: &JsonType, direction: Direction) -> String {
+        let mut inner = |ty: &JsonType| self.of(ty, direction);
+        match ty {
+            JsonType::Unknown => "unknown".to_owned(),
+            JsonType::Null => "null".to_owned(),
+            JsonType::Bool => "boolean".to_owned(),
+            JsonType::Integer(_) | JsonType::Float(_) => "number".to_owned(),
+            JsonType::QuotedInteger(_) => "bigint".to_owned(),
+            JsonType::Text(_) | JsonType::Char | JsonType::Duration | JsonType::Time => {
                 "string".to_owned()
             }
-            Shape::Bytes => "globalThis.Uint8Array".to_owned(),
-            Shape::Json | Shape::Opaque => "unknown".to_owned(),
-            Shape::Option(inner) if self.shapes.is_nullable(inner) => {
-                format!("{{ Some: {} }} | null", self.shape(inner, direction))
-            }
-            Shape::Option(inner) => format!("{} | null", self.shape(inner, direction)),
-            Shape::List(item, _) if matches!(**item, Shape::Option(_)) => {
-                format!("({})[]", self.shape(item, direction))
-            }
-            Shape::List(item, _) => format!("{}[]", self.shape(item, direction)),
-            Shape::Tuple(parts) => self.tuple(parts.iter(), direction),
-            Shape::Map(key, item) => {
-                let key = if serde_types::is_quoted_key(self.shapes, key, direction) {
-                    "string".to_owned()
-                } else {
-                    self.shape(key, direction)
+            JsonType::Bytes => "globalThis.Uint8Array".to_owned(),
+            JsonType::Constant(text) => quoted(text),
+            JsonType::Optional(some) => format!("{} | null", inner(some)),
+            JsonType::MarkedOptional { some, .. } => format!("{{ Some: {} }} | null", inner(some)),
+            JsonType::List(item, _) if is_union(item) => format!("({})[]", inner(item)),
+            JsonType::List(item, _) => format!("{}[]", inner(item)),
+            JsonType::Tuple(parts) => format!("[{}]", join(parts, inner, ", ")),
+            JsonType::Dictionary(item) => format!("{{ [key: string]: {} }}", inner(item)),
+            JsonType::Map { key, item, form } => {
+                let key = match form {
+                    MapForm::SerdeKeys => "string".to_owned(),
+                    _ => inner(key),
                 };
-                format!("globalThis.Map<{key}, {}>", self.shape(item, direction))
+                format!("globalThis.Map<{key}, {}>", inner(item))
             }
-            Shape::Message(_) if let Some(ty) = self.shapes.serde_type(shape, direction) => {
-                self.serde_message(NamedType(ty), direction)
+            JsonType::Object { properties, others } => self.object(properties, *others, direction),
+            JsonType::Variants { variants, .. } => {
+                join(variants, |variant| self.variant(variant, direction), " | ")
             }
-            Shape::Message(index) => format!("types.{}", self.message(*index, direction)),
+            JsonType::AnyOf(forms) => join(forms, inner, " | "),
+            // The parts are objects and references, so none needs parentheses.
+            JsonType::AllOf(parts) => join(parts, inner, " & "),
+            JsonType::Named(named) => format!("types.{}", self.message(*named, direction)),
         }
     }
 
-    fn tuple<'s>(
+    fn object(
         &mut self,
-        parts: impl Iterator<Item = &'s Shape>,
+        properties: &[Property],
+        others: OtherProperties,
         direction: Direction,
     ) -> String {
-        let parts: Vec<_> = parts.map(|part| self.shape(part, direction)).collect();
-        format!("[{}]", parts.join(", "))
-    }
-
-    fn fields(&mut self, fields: &Fields, direction: Direction) -> String {
-        if let Some(only) = fields.newtype() {
-            return self.shape(&only.shape, direction);
-        }
-        if fields.is_tuple() {
-            return self.tuple(fields.0.iter().map(|field| &field.shape), direction);
-        }
-        if fields.0.is_empty() {
+        if properties.is_empty() {
             // The type `{}` accepts almost any value.
-            return "{ [name: string]: never }".to_owned();
+            return match others {
+                OtherProperties::Allowed => "object".to_owned(),
+                _ => "{ [name: string]: never }".to_owned(),
+            };
         }
-        let members = fields.0.iter().map(|field| {
-            let is_optional = direction == Direction::Input && field.is_optional();
-            let mark = if is_optional { "?" } else { "" };
-            let ty = self.shape(&field.shape, direction);
-            documented(
-                field.docs,
-                &format!("{}{mark}: {ty};", property(&field.name)),
-            )
-        });
-        block(&members.collect::<Vec<_>>())
+        let member = |it: &Property| {
+            let mark = if it.is_optional { "?" } else { "" };
+            let ty = self.of(&it.ty, direction);
+            documented(it.docs, &format!("{}{mark}: {ty};", property(&it.name)))
+        };
+        block(&Vec::from_iter(properties.iter().map(member)))
     }
 
-    fn variant(&mut self, variant: &Variant, direction: Direction) -> String {
-        if variant.fields.0.is_empty() {
+    fn variant(&mut self, variant: &VariantType, direction: Direction) -> String {
+        let Some(content) = &variant.content else {
             return quoted(&variant.name);
-        }
-        let content = self.fields(&variant.fields, direction);
+        };
+        let content = self.of(content, direction);
         let member = format!("{}: {content};", property(&variant.name));
         block(&[documented(variant.docs, &member)])
     }
 
-    /// Refers to the type of a message that serde converts, and declares the type if it is new.
-    fn serde_message(&mut self, message: NamedType, wanted: Direction) -> String {
-        let needs_input_type = wanted == Direction::Input && message.differs_by_direction();
+    /// Returns the name of a message's type, and declares the type if it is new. Requests have a type of
+    /// their own only if they differ from responses, for example by an optional field.
+    fn message(&mut self, named: NamedType, wanted: Direction) -> String {
+        let needs_input_type =
+            wanted == Direction::Input && self.shapes.differs_by_direction(named);
         let (direction, suffix) = if needs_input_type {
             (Direction::Input, "Input")
         } else {
             (Direction::Output, "")
         };
-        let key = (message.rust_name(), direction);
-        if let Some(name) = self.serde_names.get(&key) {
-            return format!("types.{name}");
-        }
-        let name = format!("{}{suffix}", pascal_case(&message.wire_name()));
-        let name = self.scope.reserve(&name);
-        self.serde_names.insert(key, name.clone());
-        let ty = serde_types::write(&message.describe(direction), &mut |inner| {
-            self.serde_message(inner, direction)
-        });
-        let declaration = format!("export type {name} = {ty};");
-        self.types.push(documented(message.docs(), &declaration));
-        format!("types.{name}")
-    }
-
-    /// Returns the name of a message's type, and declares the type if it is new.
-    fn message(&mut self, index: usize, wanted: Direction) -> String {
-        let shapes = self.shapes;
-        let needs_input_type =
-            wanted == Direction::Input && differs_by_direction(shapes, &Shape::Message(index));
-        let direction = if needs_input_type {
-            Direction::Input
-        } else {
-            Direction::Output
-        };
-        let key = MessageType { index, direction };
-        if let Some(name) = self.names.get(&key) {
+        if let Some(name) = self.names.get(&(named, direction)) {
             return name.clone();
         }
-        let message = shapes.message(index);
-        let suffix = if needs_input_type { "Input" } else { "" };
+
+        let definition = self.shapes.define(named, direction);
         // The name is taken first, because the message may contain itself.
-        let name = self
-            .scope
-            .reserve(&format!("{}{suffix}", pascal_case(&message.name)));
-        self.names.insert(key, name.clone());
-        let ty = match &message.body {
-            Body::Struct(fields) => self.fields(fields, direction),
-            Body::Enum(variants) => {
-                let forms = variants
-                    .iter()
-                    .map(|variant| self.variant(variant, direction));
-                forms.collect::<Vec<_>>().join(" | ")
-            }
-        };
-        self.types.push(documented(
-            message.docs,
-            &format!("export type {name} = {ty};"),
-        ));
+        let name = format!("{}{suffix}", pascal_case(&definition.name));
+        let name = self.scope.reserve(&name);
+        self.names.insert((named, direction), name.clone());
+        let ty = self.of(&definition.ty, direction);
+        let declaration = format!("export type {name} = {ty};");
+        self.types.push(documented(definition.docs, &declaration));
         name
     }
 }
 
-/// Returns `true` if a request may omit a field at any depth, or has another form than a response.
-fn differs_by_direction(shapes: &Shapes, root: &Shape) -> bool {
-    let has_optional =
-        |fields: &Fields| !fields.is_tuple() && fields.0.iter().any(Field::is_optional);
-    let mut differs = false;
-    shapes.walk(vec![root], &mut |shape| {
-        let Shape::Message(index) = shape else {
-            return true;
-        };
-        let by_serde = Direction::BOTH.map(|direction| shapes.serde_type(shape, direction));
-        differs |= match (by_serde, &shapes.message(*index).body) {
-            ([Some(ty), Some(_)], _) => NamedType(ty).differs_by_direction(),
-            ([Some(_), None] | [None, Some(_)], _) => true,
-            (_, Body::Struct(fields)) => has_optional(fields),
-            (_, Body::Enum(variants)) => variants.iter().any(|it| has_optional(&it.fields)),
-        };
-        by_serde.iter().all(Option::is_none)
-    });
-    differs
+fn is_union(ty: &JsonType) -> bool {
+    matches!(
+        ty,
+        JsonType::Optional(_) | JsonType::MarkedOptional { .. } | JsonType::AnyOf(_)
+    )
+}
+
+fn join<T>(parts: &[T], write: impl FnMut(&T) -> String, separator: &str) -> String {
+    Vec::from_iter(parts.iter().map(write)).join(separator)
 }

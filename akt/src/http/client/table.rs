@@ -8,7 +8,7 @@ use super::routes::{ClientKind, Mode, Route};
 use super::serde_types;
 use crate::http::Api;
 use crate::http::operation::{Input, KeyUse};
-use crate::wire::json::{Body, Direction, Fields, NamedType, Shape, Shapes, Variant};
+use crate::wire::json::{Body, Direction, Fields, MapForm, SerdeType, Shape, Shapes, Variant};
 use crate::wire::stable_id;
 
 pub(super) fn schema(api: &Api, kinds: &[ClientKind<'_>]) -> Value {
@@ -154,13 +154,13 @@ impl<'a> Table<'a> {
             Shape::List(item, length) => json!({ "list": self.shape(item), "length": length }),
             Shape::Tuple(parts) => self.tuple(parts.iter()),
             Shape::Map(key, item) => {
-                let is_object = api.shapes.is_object_key(key);
-                let key = if serde_types::is_quoted_key(&api.shapes, key, self.direction) {
+                let form = api.shapes.map_form(key, self.direction);
+                let key = if form == MapForm::SerdeKeys {
                     json!("string")
                 } else {
                     self.shape(key)
                 };
-                json!({ "key": key, "value": self.shape(item), "isObject": is_object })
+                json!({ "key": key, "value": self.shape(item), "isObject": form != MapForm::Pairs })
             }
             Shape::Message(index) => Value::from(self.message(*index)),
         }
@@ -208,7 +208,7 @@ impl<'a> Table<'a> {
         self.messages.push(Value::Null);
         let body = match &shapes.message(index).body {
             _ if let Some(ty) = shapes.serde_type(&shape, self.direction) => {
-                serde_types::entry(NamedType(ty))
+                serde_types::entry(SerdeType(ty))
             }
             Body::Struct(fields) => self.fields(fields),
             Body::Enum(variants) => {

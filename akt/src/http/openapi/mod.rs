@@ -1,13 +1,12 @@
 //! The OpenAPI 3.1 document of an API.
 
 mod schema;
-mod serde_schema;
 
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
 
-use self::schema::{Schemas, described, integer_text};
+use self::schema::{Schemas, described, integer_text, list};
 use super::Api;
 use super::operation::{Input, KeyUse, Kind, Operation, Output, path_segment};
 use super::path::{KEY_PARAMETER, KEY_PLACEHOLDER};
@@ -75,6 +74,11 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
+    fn schema(&mut self, shape: &Shape, direction: Direction) -> Value {
+        let ty = self.api.shapes.describe(shape, direction);
+        self.schemas.of(&ty, direction)
+    }
+
     fn path(&mut self, kind: &Kind, name: &str, operation: &Operation) -> Value {
         let id = format!("{}_{name}", kind.name);
         let id = id.replace(|char: char| !char.is_alphanumeric(), "_");
@@ -110,13 +114,11 @@ impl Writer<'_> {
             Input::Arguments(arguments) if arguments.0.is_empty() => {}
             Input::Arguments(arguments) => {
                 let is_required = !arguments.0.iter().all(Field::is_optional);
-                body = Some((
-                    self.schemas.fields(arguments, Direction::Input),
-                    is_required,
-                ));
+                let ty = self.api.shapes.describe_fields(arguments, Direction::Input);
+                body = Some((self.schemas.of(&ty, Direction::Input), is_required));
             }
             #[cfg(feature = "saga")]
-            Input::Value(shape) => body = Some((self.schemas.of(shape, Direction::Input), true)),
+            Input::Value(shape) => body = Some((self.schema(shape, Direction::Input), true)),
         }
         if is_post && operation.keys == KeyUse::Stored {
             parameters.push(json!({
@@ -185,7 +187,7 @@ impl Writer<'_> {
             self.unquoted(shape)
         } else {
             form = "content";
-            content("application/json", self.schemas.of(shape, Direction::Input))
+            content("application/json", self.schema(shape, Direction::Input))
         };
         json!({ "name": argument.name, "in": "query", "required": is_required, form: schema })
     }
@@ -193,15 +195,7 @@ impl Writer<'_> {
     /// Returns `true` if a client can write the value in a URL without encoding it as JSON.
     fn is_plain(&self, shape: &Shape) -> bool {
         let shapes = &self.api.shapes;
-        let resolved = shapes.resolve_for(shape, Direction::Input);
-        if let Some(ty) = shapes.serde_type(resolved, Direction::Input) {
-            return serde_schema::is_scalar(ty);
-        }
-        shapes.is_string(shape)
-            || matches!(
-                shapes.resolve(shape),
-                Shape::Bool | Shape::Integer(_) | Shape::F32 | Shape::F64
-            )
+        shapes.is_scalar_input(shapes.describe(shape, Direction::Input))
     }
 
     /// Returns the schema of a parameter that is repeated for each element, as is OpenAPI's default.
@@ -209,28 +203,23 @@ impl Writer<'_> {
         let items = if self.is_plain(item) {
             self.unquoted(item)
         } else {
-            let schema = self.schemas.of(item, Direction::Input);
+            let schema = self.schema(item, Direction::Input);
             json!({ "type": "string", "contentMediaType": "application/json", "contentSchema": schema })
         };
-        match length {
-            Some(length) => {
-                json!({ "type": "array", "items": items, "minItems": length, "maxItems": length })
-            }
-            None => json!({ "type": "array", "items": items }),
-        }
+        list(items, length)
     }
 
     /// Returns the schema of a value in a URL, where a string looks like a number.
     fn unquoted(&mut self, shape: &Shape) -> Value {
         match self.api.shapes.resolve_for(shape, Direction::Input) {
             Shape::Integer(integer) if integer.is_wide() => integer_text(*integer),
-            _ => self.schemas.of(shape, Direction::Input),
+            _ => self.schema(shape, Direction::Input),
         }
     }
 
     fn responses(&mut self, operation: &Operation, is_post: bool) -> Value {
         let mut responses = Object::new();
-        let schema = self.schemas.of(operation.output.shape(), Direction::Output);
+        let schema = self.schema(operation.output.shape(), Direction::Output);
         let (status, success) = match &operation.output {
             Output::Stream { .. } => {
                 let description = "Server-sent events, whose data is JSON as in `x-item-schema`. The event \
@@ -284,7 +273,7 @@ impl Writer<'_> {
             statuses.insert(Class::HANDLER_ERROR.status);
         }
         let error = described(
-            self.schemas.of(error, Direction::Output),
+            self.schema(error, Direction::Output),
             "The handler's error.",
         );
         for status in statuses {

@@ -1,12 +1,13 @@
-//! JSON Schemas for shapes. They state the ranges that the server checks.
+//! JSON Schemas for JSON types. They state the ranges that the server checks.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::{Object, serde_schema};
+use super::Object;
 use crate::wire::json::{
-    Body, Direction, Field, Fields, Integer, NamedType, SAFE_INTEGER, Shape, Shapes, Variant,
+    Direction, Float, Integer, JsonType, MapForm, NamedType, OtherProperties, Property,
+    SAFE_INTEGER, Shapes, VariantType,
 };
 
 const PROBLEM: &str = "Problem";
@@ -19,9 +20,7 @@ const F32_OVERFLOW: f64 = 3.402_823_567_797_336_6e38;
 /// a number, and a response may have fields that a later version adds.
 pub(super) struct Schemas<'a> {
     shapes: &'a Shapes,
-    names: BTreeMap<(usize, Direction), String>,
-    /// The schemas of the messages that serde converts, by Rust name.
-    serde_names: BTreeMap<(&'static str, Direction), String>,
+    names: BTreeMap<(NamedType, Direction), String>,
     components: Object,
 }
 
@@ -42,7 +41,6 @@ impl<'a> Schemas<'a> {
         Self {
             shapes,
             names: BTreeMap::new(),
-            serde_names: BTreeMap::new(),
             components: Object::from_iter([(PROBLEM.to_owned(), problem)]),
         }
     }
@@ -51,109 +49,100 @@ impl<'a> Schemas<'a> {
         self.components
     }
 
-    pub(super) fn of(&mut self, shape: &Shape, direction: Direction) -> Value {
-        match shape {
-            Shape::Option(inner) => {
-                let mut some = self.of(inner, direction);
-                if self.shapes.is_nullable(inner) {
-                    some = tagged("Some", some);
-                }
-                if direction == Direction::Input
-                    && matches!(self.shapes.resolve(inner), Shape::Json)
-                {
-                    // The marker is optional here, so any value is valid.
-                    return json!({});
-                }
-                json!({ "anyOf": [some, { "type": "null" }] })
+    pub(super) fn of(&mut self, ty: &JsonType, direction: Direction) -> Value {
+        let mut inner = |ty: &JsonType| self.of(ty, direction);
+        match ty {
+            JsonType::Unknown => json!({}),
+            JsonType::Null => json!({ "type": "null" }),
+            JsonType::Bool => json!({ "type": "boolean" }),
+            JsonType::Integer(integer) => unquoted_integer(*integer),
+            JsonType::QuotedInteger(integer) => quoted_integer(*integer, direction),
+            JsonType::Float(kind) => float(*kind, direction),
+            JsonType::Text(format) => text(*format),
+            JsonType::Char => json!({ "type": "string", "minLength": 1, "maxLength": 1 }),
+            JsonType::Duration => {
+                let seconds = one_to(u64::MAX.into());
+                let pattern = format!(r"^(0|{seconds})(\.[0-9]{{1,9}})?s$");
+                json!({ "type": "string", "pattern": pattern })
             }
-            Shape::List(item, None) => {
-                json!({ "type": "array", "items": self.of(item, direction) })
+            JsonType::Time => {
+                let from_1970 = "^(19[7-9]|[2-9][0-9]{2})[0-9]-";
+                json!({ "type": "string", "format": "date-time", "pattern": from_1970 })
             }
-            Shape::List(item, Some(length)) => {
-                let items = self.of(item, direction);
-                json!({ "type": "array", "items": items, "minItems": length, "maxItems": length })
+            JsonType::Bytes => {
+                json!({ "type": "string", "format": "byte", "contentEncoding": "base64" })
             }
-            Shape::Tuple(parts) => self.tuple(parts.iter(), direction),
-            Shape::Map(key, item) if self.shapes.is_object_key(key) => {
-                let names = match self.shapes.resolve(key) {
-                    _ if self.shapes.follows_serde(key, direction) => json!({ "type": "string" }),
-                    Shape::Integer(integer) => integer_text(*integer),
-                    _ => self.of(key, direction),
+            JsonType::Constant(text) => one_of_strings(&[text]),
+            JsonType::Optional(some) => or_null(inner(some)),
+            JsonType::MarkedOptional {
+                is_marker_optional: true,
+                ..
+            } if direction == Direction::Input => json!({}),
+            JsonType::MarkedOptional { some, .. } => or_null(tagged("Some", inner(some))),
+            JsonType::List(item, length) => list(inner(item), *length),
+            JsonType::Tuple(parts) => tuple(parts.iter().map(inner).collect()),
+            JsonType::Dictionary(item) => {
+                json!({ "type": "object", "additionalProperties": inner(item) })
+            }
+            JsonType::Map { key, item, form } => {
+                let names = match form {
+                    MapForm::Pairs => return list(tuple(vec![inner(key), inner(item)]), None),
+                    MapForm::StringKeys => inner(key),
+                    MapForm::IntegerKeys(integer) => integer_text(*integer),
+                    MapForm::SerdeKeys => text(None),
                 };
-                json!({ "type": "object", "propertyNames": names, "additionalProperties": self.of(item, direction) })
+                json!({ "type": "object", "propertyNames": names, "additionalProperties": inner(item) })
             }
-            Shape::Map(key, item) => {
-                let pair = self.tuple([&**key, &**item].into_iter(), direction);
-                json!({ "type": "array", "items": pair })
-            }
-            Shape::Message(_) if let Some(ty) = self.shapes.serde_type(shape, direction) => {
-                self.serde_reference(NamedType(ty), direction)
-            }
-            Shape::Message(index) => reference(&self.component(*index, direction)),
-            other => scalar(other, direction),
+            JsonType::Object { properties, others } => self.object(properties, *others, direction),
+            JsonType::Variants { owner, variants } => self.variants(owner, variants, direction),
+            JsonType::AnyOf(forms) => match forms
+                .iter()
+                .map(JsonType::constant)
+                .collect::<Option<Vec<_>>>()
+            {
+                Some(names) => one_of_strings(&names),
+                None => json!({ "anyOf": Vec::from_iter(forms.iter().map(inner)) }),
+            },
+            JsonType::AllOf(parts) => json!({ "allOf": Vec::from_iter(parts.iter().map(inner)) }),
+            JsonType::Named(named) => reference(&self.component(*named, direction)),
         }
     }
 
-    fn tuple<'s>(&mut self, parts: impl Iterator<Item = &'s Shape>, direction: Direction) -> Value {
-        let parts: Vec<_> = parts.map(|part| self.of(part, direction)).collect();
-        let length = parts.len();
-        json!({ "type": "array", "prefixItems": parts, "minItems": length, "maxItems": length })
-    }
-
-    pub(super) fn fields(&mut self, fields: &Fields, direction: Direction) -> Value {
-        if let Some(only) = fields.newtype() {
-            return self.of(&only.shape, direction);
-        }
-        if fields.is_tuple() {
-            return self.tuple(fields.0.iter().map(|field| &field.shape), direction);
-        }
-        let is_input = direction == Direction::Input;
-        let required = fields
-            .0
-            .iter()
-            .filter(|field| !is_input || !field.is_optional());
-        let required: Vec<_> = required.map(|field| &field.name).collect();
-        let mut property = |field: &Field| described(self.of(&field.shape, direction), field.docs);
-        let properties = fields
-            .0
-            .iter()
-            .map(|field| (field.name.clone(), property(field)));
-        let properties: Object = properties.collect();
-        json!({ "type": "object", "properties": properties, "required": required, "additionalProperties": !is_input })
+    fn object(
+        &mut self,
+        properties: &[Property],
+        others: OtherProperties,
+        direction: Direction,
+    ) -> Value {
+        let required = properties.iter().filter(|property| !property.is_optional);
+        let required = Vec::from_iter(required.map(|property| &property.name));
+        let entry = |it: &Property| {
+            (
+                it.name.clone(),
+                described(self.of(&it.ty, direction), it.docs),
+            )
+        };
+        let properties: Object = properties.iter().map(entry).collect();
+        let allows_others = match others {
+            OtherProperties::Allowed => true,
+            OtherProperties::Refused => false,
+            OtherProperties::OfLaterVersions => direction == Direction::Output,
+        };
+        json!({ "type": "object", "properties": properties, "required": required, "additionalProperties": allows_others })
     }
 
     /// Returns the name of a message's schema, and adds the schema if it is new.
-    fn component(&mut self, index: usize, direction: Direction) -> String {
-        if let Some(name) = self.names.get(&(index, direction)) {
+    fn component(&mut self, named: NamedType, direction: Direction) -> String {
+        if let Some(name) = self.names.get(&(named, direction)) {
             return name.clone();
         }
-        let message = self.shapes.message(index);
-        let short = message.name.rsplit('.').next().unwrap_or_default();
+        let definition = self.shapes.define(named, direction);
         // The name is taken first, because the message may contain itself.
-        let name = self.reserve(short, direction);
-        self.names.insert((index, direction), name.clone());
-        let schema = match &message.body {
-            Body::Struct(fields) => self.fields(fields, direction),
-            Body::Enum(variants) => self.variants(short, variants, direction),
-        };
-        self.components
-            .insert(name.clone(), described(schema, message.docs));
+        let name = self.reserve(&definition.name, direction);
+        self.names.insert((named, direction), name.clone());
+        let schema = described(self.of(&definition.ty, direction), definition.docs);
+        self.components.insert(name.clone(), schema);
         name
-    }
-
-    /// Refers to the schema of a message that serde converts, and adds the schema if it is new.
-    pub(super) fn serde_reference(&mut self, message: NamedType, direction: Direction) -> Value {
-        let key = (message.rust_name(), direction);
-        if let Some(name) = self.serde_names.get(&key) {
-            return reference(name);
-        }
-        let wire_name = message.wire_name();
-        let name = self.reserve(wire_name.rsplit('.').next().unwrap_or_default(), direction);
-        self.serde_names.insert(key, name.clone());
-        let schema = serde_schema::of(self, &message.describe(direction), direction);
-        self.components
-            .insert(name.clone(), described(schema, message.docs()));
-        reference(&name)
     }
 
     /// Takes a name that no other schema has.
@@ -178,22 +167,19 @@ impl<'a> Schemas<'a> {
         reference
     }
 
-    fn variants(&mut self, owner: &str, variants: &[Variant], direction: Direction) -> Value {
-        if variants.iter().all(|variant| variant.fields.0.is_empty()) {
+    fn variants(&mut self, owner: &str, variants: &[VariantType], direction: Direction) -> Value {
+        if variants.iter().all(|variant| variant.content.is_none()) {
             let names: Vec<_> = variants.iter().map(|variant| &variant.name).collect();
             let docs: Vec<_> = variants.iter().map(|variant| variant.docs).collect();
             return json!({ "type": "string", "enum": names, "x-enum-descriptions": docs });
         }
         let forms = variants.iter().map(|variant| {
-            if variant.fields.0.is_empty() {
-                return described(
-                    json!({ "type": "string", "enum": [variant.name] }),
-                    variant.docs,
-                );
-            }
+            let Some(ty) = &variant.content else {
+                return described(one_of_strings(&[&variant.name]), variant.docs);
+            };
             let name = format!("{owner}{}", variant.name);
-            let mut content = self.fields(&variant.fields, direction);
-            if !variant.fields.is_tuple() {
+            let mut content = self.of(ty, direction);
+            if matches!(ty, JsonType::Object { .. }) {
                 content = self.named(&format!("{name}Fields"), direction, content);
             }
             let form = described(tagged(&variant.name, content), variant.docs);
@@ -223,53 +209,79 @@ fn tagged(name: &str, content: Value) -> Value {
     json!({ "type": "object", "properties": { name: content }, "required": [name], "additionalProperties": false })
 }
 
-fn scalar(shape: &Shape, direction: Direction) -> Value {
-    let formatted = |format: &str| json!({ "type": "string", "format": format });
-    match shape {
-        Shape::Unit => json!({ "type": "null" }),
-        Shape::Bool => json!({ "type": "boolean" }),
-        Shape::Integer(integer) if !integer.is_wide() => integer_number(*integer),
-        Shape::Integer(integer) if direction == Direction::Input => {
-            json!({ "anyOf": [integer_text(*integer), integer_number(*integer)] })
+fn one_of_strings(texts: &[&str]) -> Value {
+    json!({ "type": "string", "enum": texts })
+}
+
+fn or_null(some: Value) -> Value {
+    json!({ "anyOf": [some, { "type": "null" }] })
+}
+
+pub(super) fn list(items: Value, length: Option<usize>) -> Value {
+    match length {
+        Some(length) => {
+            json!({ "type": "array", "items": items, "minItems": length, "maxItems": length })
         }
-        Shape::Integer(integer) => {
-            let pattern = if integer.below > 0 {
-                "^-?[0-9]+$"
-            } else {
-                "^[0-9]+$"
-            };
-            json!({ "type": "string", "pattern": pattern })
+        None => json!({ "type": "array", "items": items }),
+    }
+}
+
+fn tuple(parts: Vec<Value>) -> Value {
+    match parts.len() {
+        0 => json!({ "type": "array", "maxItems": 0 }),
+        length => {
+            json!({ "type": "array", "prefixItems": parts, "minItems": length, "maxItems": length })
         }
-        Shape::F32 | Shape::F64 if direction == Direction::Output => {
-            json!({ "anyOf": [{ "type": "number" }, { "type": "string", "enum": ["NaN", "Infinity", "-Infinity"] }] })
+    }
+}
+
+fn unquoted_integer(integer: Integer) -> Value {
+    if !integer.is_wide() {
+        integer_number(integer)
+    } else if integer.below == 0 {
+        json!({ "type": "integer", "minimum": u8::from(integer.is_nonzero) })
+    } else {
+        json!({ "type": "integer" })
+    }
+}
+
+fn quoted_integer(integer: Integer, direction: Direction) -> Value {
+    match direction {
+        Direction::Input => json!({ "anyOf": [integer_text(integer), integer_number(integer)] }),
+        Direction::Output if integer.below > 0 => {
+            json!({ "type": "string", "pattern": "^-?[0-9]+$" })
         }
-        Shape::F32 => {
+        Direction::Output => json!({ "type": "string", "pattern": "^[0-9]+$" }),
+    }
+}
+
+fn float(kind: Float, direction: Direction) -> Value {
+    match (kind, direction) {
+        (Float::Single, Direction::Input) => {
             json!({ "type": "number", "exclusiveMinimum": -F32_OVERFLOW, "exclusiveMaximum": F32_OVERFLOW })
         }
-        Shape::F64 => json!({ "type": "number", "format": "double" }),
-        Shape::Char => json!({ "type": "string", "minLength": 1, "maxLength": 1 }),
-        Shape::Text(None) => json!({ "type": "string" }),
-        Shape::Text(Some("ip")) => json!({ "anyOf": [formatted("ipv4"), formatted("ipv6")] }),
-        Shape::Text(Some("decimal")) => {
+        (Float::Double, Direction::Input) => json!({ "type": "number", "format": "double" }),
+        (Float::Single | Float::Double, Direction::Output) => {
+            json!({ "anyOf": [{ "type": "number" }, one_of_strings(&["NaN", "Infinity", "-Infinity"])] })
+        }
+        (Float::Serde, Direction::Input) => json!({ "type": "number" }),
+        (Float::Serde, Direction::Output) => json!({ "type": ["number", "null"] }),
+    }
+}
+
+fn text(format: Option<&str>) -> Value {
+    let formatted = |format: &str| json!({ "type": "string", "format": format });
+    match format {
+        None => json!({ "type": "string" }),
+        Some("ip") => json!({ "anyOf": [formatted("ipv4"), formatted("ipv6")] }),
+        Some("decimal") => {
             let pattern = r"^-?[0-9]{1,29}(\.[0-9]{1,28})?$";
             json!({ "type": "string", "format": "decimal", "pattern": pattern, "examples": ["-12.50"] })
         }
-        Shape::Text(Some(format)) => match example(format) {
+        Some(format) => match example(format) {
             Some(text) => json!({ "type": "string", "format": format, "examples": [text] }),
             None => formatted(format),
         },
-        Shape::Uuid => formatted("uuid"),
-        Shape::Time => {
-            let from_1970 = "^(19[7-9]|[2-9][0-9]{2})[0-9]-";
-            json!({ "type": "string", "format": "date-time", "pattern": from_1970 })
-        }
-        Shape::Duration => {
-            let seconds = one_to(u64::MAX.into());
-            let pattern = format!(r"^(0|{seconds})(\.[0-9]{{1,9}})?s$");
-            json!({ "type": "string", "pattern": pattern })
-        }
-        Shape::Bytes => json!({ "type": "string", "format": "byte", "contentEncoding": "base64" }),
-        _ => json!({}),
     }
 }
 
@@ -283,7 +295,7 @@ fn example(format: &str) -> Option<&'static str> {
     })
 }
 
-pub(super) fn integer_number(integer: Integer) -> Value {
+fn integer_number(integer: Integer) -> Value {
     let safe =
         |magnitude: u128| i64::try_from(magnitude.min(SAFE_INTEGER.into())).unwrap_or_default();
     let maximum = safe(integer.max);

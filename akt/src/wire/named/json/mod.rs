@@ -13,6 +13,8 @@ mod brackets;
 mod converter;
 #[cfg(feature = "http")]
 mod hidden;
+#[cfg(feature = "http")]
+mod json_type;
 mod parse;
 mod render;
 mod rendered;
@@ -24,6 +26,8 @@ mod serde_names;
 mod serde_type;
 mod serde_use;
 mod shape;
+#[cfg(feature = "http")]
+mod shape_type;
 mod text;
 
 use core::time::Duration;
@@ -32,9 +36,10 @@ pub(crate) use converter::Converter;
 #[cfg(feature = "http")]
 pub(crate) use {
     hidden::served_redacted_field,
+    json_type::{Float, JsonType, MapForm, NamedType, OtherProperties, Property, VariantType},
     parse::InputError,
     rendered::{Rendered, has_inexact_integer},
-    serde_type::{JsonType, NamedType, Property},
+    serde_type::SerdeType,
     shape::{Body, Field, Fields, Integer, Shape, Shapes, Variant},
     text::{Json, Object},
 };

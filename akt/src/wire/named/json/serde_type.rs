@@ -1,51 +1,18 @@
 //! Describes the JSON that a type's derived serde impls read and write.
 //!
-//! Only OpenAPI and TypeScript use the description, so a mistake here cannot change a value. Whatever
-//! depends on the user's code, such as a hand-written impl or `with`, is [`JsonType::Unknown`].
+//! Whatever depends on the user's code, such as a hand-written impl or `with`, is [`JsonType::Unknown`].
+
+use std::cmp::Ordering;
 
 use super::Direction;
+use super::json_type::{
+    Definition, Float, JsonType, NamedType, OtherProperties, Property, short_name,
+};
 use super::serde_names::{field_name, variant_name};
 use super::serde_use::is_derived;
 use super::shape::{Integer, Shape, docs_of, is_tuple, scalar};
 use crate::wire::WireType;
 use crate::wire::schema::{Member, Outline};
-
-/// A set of JSON values.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum JsonType {
-    Unknown,
-    Null,
-    Bool,
-    Integer(Integer),
-    /// A float. serde writes `null` for one that is not finite.
-    Number,
-    /// A string, with its JSON Schema format.
-    Text(Option<&'static str>),
-    Constant(String),
-    /// A value or `null`. As a field, a request may also omit it.
-    Optional(Box<Self>),
-    /// The elements, and the length of an array.
-    List(Box<Self>, Option<usize>),
-    Tuple(Vec<Self>),
-    /// An object with any keys, and its values.
-    Map(Box<Self>),
-    Object {
-        properties: Vec<Property>,
-        /// Whether other properties are refused.
-        is_closed: bool,
-    },
-    AnyOf(Vec<Self>),
-    AllOf(Vec<Self>),
-    Named(NamedType),
-}
-
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Property {
-    pub(crate) name: String,
-    pub(crate) docs: &'static str,
-    pub(crate) ty: JsonType,
-    pub(crate) is_optional: bool,
-}
 
 impl Property {
     fn required(name: &str, ty: JsonType) -> Self {
@@ -58,27 +25,38 @@ impl Property {
     }
 }
 
-/// A message, which is described separately because it may contain itself.
+/// A message that serde converts. Two are equal if they have the same Rust name.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct NamedType(pub(crate) WireType);
+pub(crate) struct SerdeType(pub(crate) WireType);
 
-impl PartialEq for NamedType {
-    fn eq(&self, other: &Self) -> bool {
-        self.rust_name() == other.rust_name()
+impl Ord for SerdeType {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.0.rust_name.cmp(other.0.rust_name)
     }
 }
 
-impl NamedType {
-    pub(crate) fn rust_name(self) -> &'static str {
-        self.0.rust_name
+impl PartialOrd for SerdeType {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
     }
+}
 
-    pub(crate) fn wire_name(self) -> String {
-        self.0.outline().name
+impl PartialEq for SerdeType {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
     }
+}
 
-    pub(crate) fn docs(self) -> &'static str {
-        docs_of(&self.0.outline(), "", "")
+impl Eq for SerdeType {}
+
+impl SerdeType {
+    pub(super) fn define(self, direction: Direction) -> Definition {
+        let outline = self.0.outline();
+        Definition {
+            name: short_name(&outline.name),
+            docs: docs_of(&outline, "", ""),
+            ty: self.describe(direction),
+        }
     }
 
     pub(crate) fn describe(self, direction: Direction) -> JsonType {
@@ -92,25 +70,6 @@ impl NamedType {
             enclosing: &[enclosing, &[self]].concat(),
         };
         describer.message()
-    }
-
-    /// Returns `true` if a request and a response have different forms, at any depth.
-    pub(crate) fn differs_by_direction(self) -> bool {
-        let mut seen = vec![self];
-        let mut pending = vec![self];
-        while let Some(named) = pending.pop() {
-            let output = named.describe(Direction::Output);
-            if named.describe(Direction::Input) != output {
-                return true;
-            }
-            output.for_each_named(&mut |inner| {
-                if !seen.contains(&inner) {
-                    seen.push(inner);
-                    pending.push(inner);
-                }
-            });
-        }
-        false
     }
 
     /// Returns a text that changes with the type's structure or its serde attributes, at any depth.
@@ -130,7 +89,7 @@ impl JsonType {
             return Self::Unknown;
         }
         if outline.is_message {
-            return Self::Named(NamedType(ty));
+            return Self::Named(NamedType::Serde(SerdeType(ty)));
         }
         let boxed = |part: &WireType| Box::new(Self::of(*part));
         match (outline.name.as_str(), outline.parts.as_slice()) {
@@ -140,7 +99,7 @@ impl JsonType {
                 let length = outline.length.and_then(|length| length.try_into().ok());
                 Self::List(boxed(item), length)
             }
-            ("map" | "ordered map" | "listed map", [_, item]) => Self::Map(boxed(item)),
+            ("map" | "ordered map" | "listed map", [_, item]) => Self::Dictionary(boxed(item)),
             ("tuple", parts) => Self::Tuple(parts.iter().copied().map(Self::of).collect()),
             ("result", [ok, err]) => Self::AnyOf(vec![
                 Self::open(vec![Property::required("Ok", Self::of(*ok))]),
@@ -160,10 +119,12 @@ impl JsonType {
             Shape::Unit => Self::Null,
             Shape::Bool => Self::Bool,
             Shape::Integer(integer) => Self::Integer(*integer),
-            Shape::F32 | Shape::F64 => Self::Number,
+            Shape::F32 | Shape::F64 => Self::Float(Float::Serde),
             Shape::Char => Self::Text(None),
             // A feature of rust_decimal selects one of these.
-            Shape::Text(Some("decimal")) => Self::AnyOf(vec![Self::Text(None), Self::Number]),
+            Shape::Text(Some("decimal")) => {
+                Self::AnyOf(vec![Self::Text(None), Self::Float(Float::Serde)])
+            }
             Shape::Text(format) => Self::Text(*format),
             Shape::Uuid => Self::Text(Some("uuid")),
             Shape::Duration => two_integers(["secs", "nanos"]),
@@ -175,24 +136,7 @@ impl JsonType {
     fn open(properties: Vec<Property>) -> Self {
         Self::Object {
             properties,
-            is_closed: false,
-        }
-    }
-
-    fn for_each_named(&self, visit: &mut dyn FnMut(NamedType)) {
-        match self {
-            Self::Named(named) => visit(*named),
-            Self::Optional(inner) | Self::List(inner, _) | Self::Map(inner) => {
-                inner.for_each_named(visit);
-            }
-            Self::Tuple(parts) | Self::AnyOf(parts) | Self::AllOf(parts) => {
-                parts.iter().for_each(|part| part.for_each_named(visit));
-            }
-            Self::Object { properties, .. } => {
-                let types = properties.iter().map(|property| &property.ty);
-                types.for_each(|ty| ty.for_each_named(visit));
-            }
-            _ => {}
+            others: OtherProperties::Allowed,
         }
     }
 }
@@ -225,7 +169,7 @@ struct Describer<'a> {
     outline: &'a Outline,
     direction: Direction,
     /// The messages whose description needs this one, and this one. It ends the recursion of `merged`.
-    enclosing: &'a [NamedType],
+    enclosing: &'a [SerdeType],
 }
 
 impl Describer<'_> {
@@ -388,10 +332,12 @@ impl Describer<'_> {
                 let properties = tag.into_iter().chain(properties).collect();
                 if flattened.is_empty() {
                     let is_strict = self.has("", "", "deny_unknown_fields");
-                    return JsonType::Object {
-                        properties,
-                        is_closed: is_strict && self.direction == Direction::Input,
+                    let others = if is_strict && self.direction == Direction::Input {
+                        OtherProperties::Refused
+                    } else {
+                        OtherProperties::Allowed
                     };
+                    return JsonType::Object { properties, others };
                 }
                 flattened.insert(0, JsonType::open(properties));
                 JsonType::AllOf(flattened)
@@ -476,17 +422,17 @@ impl Describer<'_> {
         if self.is_open_object(&ty, self.enclosing) {
             return ty;
         }
-        JsonType::Map(Box::new(JsonType::Unknown))
+        JsonType::Dictionary(Box::new(JsonType::Unknown))
     }
 
-    fn is_open_object(&self, ty: &JsonType, enclosing: &[NamedType]) -> bool {
+    fn is_open_object(&self, ty: &JsonType, enclosing: &[SerdeType]) -> bool {
         match ty {
-            JsonType::Object { is_closed, .. } => !is_closed,
-            JsonType::Map(item) => **item == JsonType::Unknown,
+            JsonType::Object { others, .. } => *others == OtherProperties::Allowed,
+            JsonType::Dictionary(item) => **item == JsonType::Unknown,
             JsonType::AnyOf(parts) | JsonType::AllOf(parts) => {
                 parts.iter().all(|ty| self.is_open_object(ty, enclosing))
             }
-            JsonType::Named(named) if !enclosing.contains(named) => {
+            JsonType::Named(NamedType::Serde(named)) if !enclosing.contains(named) => {
                 let described = named.describe_within(self.direction, enclosing);
                 self.is_open_object(&described, &[enclosing, &[*named]].concat())
             }
