@@ -26,7 +26,7 @@ pub use crate::actor::{
     WireMethod, WireName, WireProtocol, WithStates, WrongStatePolicy, assert_future_fits,
     assert_orders_by_urgency, capacity, declared_argument, declared_reply, declared_view,
     decode_implemented, dispatch_carried, dispatch_inbound, duplicate_carried, future_bytes,
-    inbound_priority, is_hidden, local_only, send_call, show, unwrap_carried, unwritten,
+    inbound_options, is_hidden, local_only, send_call, show, unwrap_carried, unwritten,
 };
 pub use crate::actor::{DeclaredGrain, GrainProtocol, ListedPart, RequiresListed};
 pub use crate::actor::{FailingReply, FailureProbe, NeverFails, Reading, watch_failure};

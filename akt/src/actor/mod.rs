@@ -141,7 +141,7 @@ pub use self::{
         CalledByOthers, ForOtherNodes, HandlerOptions, MakesRequests, Reentrant, Requirement,
         WithStates, WrongStatePolicy, assert_orders_by_urgency,
     },
-    protocol::facet::{Facet, Implemented, RemoteFacet, decode_implemented, inbound_priority},
+    protocol::facet::{Facet, Implemented, RemoteFacet, decode_implemented, inbound_options},
     protocol::grain::DeclaredGrain,
     protocol::narrow::{
         Agreement, ContractRef, DeclaredArgument, DeclaredReply, DeclaredView, Side,

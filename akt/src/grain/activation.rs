@@ -122,7 +122,7 @@ mod tests {
         InboundCall, MethodInfo, Outbound, Protocol, RejectedCall, RemoteYes, Signal, Unsent,
         WireProtocol, local_only,
     };
-    use crate::wire::{Encoding, MethodId};
+    use crate::wire::MethodId;
 
     struct Inbound(Box<InboundCall>);
 
@@ -167,19 +167,8 @@ mod tests {
 
     #[test]
     fn returned_call_keeps_its_hop_count() {
-        let call = InboundCall {
-            method: MethodId::of("inbound"),
-            fingerprint: 0,
-            body: bytes::Bytes::new(),
-            form: Encoding::Archived,
-            hops: 3,
-            deadline: None,
-            when_full: crate::actor::WhenFull::Reject,
-            origin: crate::actor::call::origin::Origin::Service,
-            checks_arguments: false,
-            extras: None,
-            sink: None,
-        };
+        let mut call = InboundCall::plain(MethodId::of("inbound"), bytes::Bytes::new());
+        call.hops = 3;
         let Parcel::Call(left) = Parcel::left(&mut Some(Inbound(Box::new(call)))) else {
             panic!("it was a call")
         };

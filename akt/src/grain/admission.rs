@@ -181,10 +181,7 @@ impl Host {
         if budget.is_some_and(|budget| self.refuses(entry, budget, false)) {
             return Err(SendFault::Overloaded);
         }
-        #[cfg(feature = "persistence")]
-        let is_wake = call.is_wake();
-        #[cfg(not(feature = "persistence"))]
-        let is_wake = false;
+        let is_wake = call.kind().is_wake();
         let lane = if is_wake {
             Lane::Wakeup
         } else {

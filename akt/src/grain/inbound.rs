@@ -6,14 +6,12 @@ use bytes::Bytes;
 
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::services::Owner;
-use crate::actor::remoting::transport::{ENVELOPE, READ_EVENTS, SUBSCRIBE};
 use crate::actor::{AskFault, CallInfo, InboundCall, SendFault, StopKind};
 use crate::grain::activation::Parcel;
 use crate::grain::activity::is_permitted;
 use crate::grain::delivery::{Rejection, Returned};
 use crate::grain::entry::Entry;
 use crate::grain::host::Host;
-use crate::grain::keep_alive;
 use crate::remote::{LocalGrain, OperationError, ReturnedCall};
 use crate::wire::KeyBytes;
 
@@ -33,7 +31,7 @@ impl Host {
             return false;
         }
         // A view whose reads are refused retries them for as long as it can subscribe.
-        if call.origin.is_peer() && call.is_subscription() && self.is_private(call) {
+        if call.origin.is_peer() && call.kind().is_subscription() && self.is_private(call) {
             return false;
         }
         let describe = |caller, method| {
@@ -60,9 +58,9 @@ impl Host {
     /// Refuses a call that is not [permitted](Self::permits). A policy cannot decide about a handler that
     /// this release lacks, so that refusal is not final.
     fn deny(&self, key: &[u8], call: InboundCall) {
-        let method = call.keyed_method().unwrap_or(call.method);
-        let is_reserved = [ENVELOPE, READ_EVENTS, SUBSCRIBE, keep_alive::METHOD].contains(&method);
-        if call.sink.is_some() && !is_reserved && (self.vtable.method_name)(method).is_none() {
+        let method = call.method;
+        let is_unknown = call.kind().names_handler() && (self.vtable.method_name)(method).is_none();
+        if call.sink.is_some() && is_unknown {
             return call.refuse(AskFault::unknown_handler(method));
         }
         self.refuse_call(key, SendFault::Unauthorized, call);

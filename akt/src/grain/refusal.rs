@@ -6,6 +6,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use crate::actor::call::kind::CallKind;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::{InboundCall, MethodInfo};
 use crate::grain::host::Host;
@@ -61,9 +62,9 @@ impl Host {
         let Some(deadline) = call.deadline.filter(|_| self.may_refuse()) else {
             return false;
         };
-        let is_keyed = call.keyed_method().is_some() && !call.is_transaction();
-        // Wakeups, transactions and other envelopes have their own rules.
-        if call.is_envelope() && !is_keyed {
+        let is_keyed = matches!(call.kind(), CallKind::Keyed(_));
+        // Wakeups, transactions and the other calls for the gate have their own rules.
+        if call.kind().needs_gate() && !is_keyed {
             return false;
         }
         let budget = call.budget().unwrap_or_else(|| TimeBudget::until(deadline));

@@ -166,10 +166,8 @@ impl Router {
         let is_lost = match parcel {
             Parcel::Activate => false,
             Parcel::Call(call) => {
-                let is_lost = call.sink.is_none() && !call.is_late();
                 // The store keeps what a wakeup announces.
-                #[cfg(feature = "persistence")]
-                let is_lost = is_lost && !call.is_wake();
+                let is_lost = call.sink.is_none() && !call.is_late() && !call.kind().is_wake();
                 refuse_call(self.system(), call, fault, |method| {
                     let method = (vtable.method_name)(method);
                     (vtable.path(key), method.unwrap_or(UNKNOWN_METHOD))

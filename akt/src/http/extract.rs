@@ -67,7 +67,8 @@ impl<S: Sync> FromRequestParts<S> for IdempotencyKey {
         let key = request::idempotency_key(&parts.headers, KeyUse::Stored, caller_of(parts)?)?;
         let key = key.ok_or_else(|| Problem::invalid(IDEMPOTENCY_KEY, "the header is missing"))?;
         // Only a quoted key has an alias, which is derived from the key without its quotes.
-        Ok(Self(key.notes.alias.unwrap_or(key.text)))
+        let text = key.alias.unwrap_or(key.text);
+        Ok(Self(String::from_utf8_lossy(&text).into_owned()))
     }
 }
 

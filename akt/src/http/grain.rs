@@ -16,17 +16,15 @@ use super::operation::{
     Answer, Input, Invocation, KeyUse, LAST_EVENT_ID, Operation, Output, Verbs,
 };
 use super::problem::Problem;
+use crate::actor::call::kind::CallKind;
 use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::remoting::loopback::Loopback;
-use crate::actor::remoting::transport::READ_EVENTS;
 use crate::actor::{
     AskFault, InboundCall, Outbound, PendingReply, Protocol, ReplySink, TypedRef, WireProtocol,
 };
 use crate::base::time;
 use crate::grain::{EarlyRefusal, Grain, GrainExt, Grains};
-use crate::persistence::format::{Envelope, named_call};
-use crate::persistence::key_alias;
 use crate::system::ActorSystem;
 use crate::wire::json::{Field, Fields};
 use crate::wire::{AlignedBuffer, Encoding, GrainKey, Method, ReadBack};
@@ -127,22 +125,17 @@ fn send<G: Grain>(
     let (sink, outcome) = reply_channel(read);
     // Decoding here refuses bad input before any activation, with or without a key.
     let input = &invocation.input;
-    let message = match &invocation.idempotency_key {
-        None if coded.is_empty() => decode::<G>(method, input.clone(), sink)?,
-        // A decoded message would be encoded again for another node.
-        None => {
-            let arguments = encode_arguments::<G>(method, coded, input)?;
-            serialized::<G>(named_call(method.id, arguments, sink), invocation)
-        }
-        Some(key) => {
-            let arguments = encode_arguments::<G>(method, coded, input)?;
-            let envelope = Envelope::Keyed {
-                method: method.id,
-                key: key.text.clone().into(),
-                body: key_alias::attach(&arguments, &key.notes),
-            };
-            serialized::<G>(envelope.into_call(sink), invocation)
-        }
+    let key = invocation.idempotency_key.clone();
+    // A key is stored with a serialized reply. Coded arguments would change if a decoded message were encoded
+    // for another node.
+    let message = if key.is_none() && coded.is_empty() {
+        decode::<G>(method, input.clone(), sink)?
+    } else {
+        let kind = key.map_or(CallKind::Plain, |key| CallKind::Keyed(Box::new(key)));
+        let arguments = encode_arguments::<G>(method, coded, input)?;
+        let mut call = InboundCall::new(kind, method.id, arguments).with_sink(sink);
+        call.is_idempotent = method.idempotent;
+        serialized::<G>(call, invocation)
     };
     deliver::<G>(message, invocation)?;
     Ok(outcome)
@@ -171,7 +164,8 @@ fn decode<G: Grain>(
 ) -> Result<G::Protocol, Problem> {
     // This origin makes the checks of the arguments' types run. The decoded message does not keep it.
     static OUTSIDE: LazyLock<Origin> = LazyLock::new(|| Origin::Peer(Arc::default()));
-    let call = named_call(method.id, input, sink).with_origin(OUTSIDE.clone());
+    let call = InboundCall::plain(method.id, input).with_sink(sink);
+    let call = call.with_origin(OUTSIDE.clone());
     G::Protocol::decode(call)
         .map_err(|rejected| Problem::bad_arguments(method.name, rejected.into_fault()))
 }
@@ -179,10 +173,7 @@ fn decode<G: Grain>(
 /// Asks the grain's `#[on(call)]` hook whether the caller may read its events. Only a reply permits it.
 pub(super) fn authorize_events<G: Grain>(invocation: &Invocation) -> BoxFuture<'static, Outcome> {
     let (sink, outcome) = reply_channel(|_| Ok(Answer::Value(AlignedBuffer::new())));
-    let call = Envelope::Load {
-        method: READ_EVENTS,
-    }
-    .into_call(sink);
+    let call = InboundCall::bare(CallKind::AuthorizeEvents).with_sink(sink);
     let sent = deliver::<G>(serialized::<G>(call, invocation), invocation);
     wait(sent.map(|()| outcome), invocation.timeout).boxed()
 }

@@ -15,8 +15,8 @@ use super::problem::{Class, Problem};
 use super::socket::{Broadcast, Locate, View};
 use super::versions::Versions;
 use crate::actor::MessageContext;
+use crate::actor::call::kind::CallKey;
 use crate::grain::EarlyRefusal;
-use crate::persistence::key_alias::KeyNotes;
 use crate::system::ActorSystem;
 use crate::wire::inspect::describe;
 use crate::wire::json::{Fields, Integer, Shape};
@@ -212,15 +212,6 @@ pub(super) enum KeyUse {
     Refused,
 }
 
-/// An idempotency key, scoped to the caller.
-#[derive(Clone)]
-pub(super) struct StoredKey {
-    /// Derived from the header as it was sent.
-    pub(super) text: String,
-    /// Their alias is derived from the header without its quotes, if it has any.
-    pub(super) notes: KeyNotes,
-}
-
 /// An authorized and validated request.
 #[derive(Clone)]
 pub(super) struct Invocation {
@@ -229,7 +220,8 @@ pub(super) struct Invocation {
     pub(super) key: String,
     /// In the named encoding.
     pub(super) input: Bytes,
-    pub(super) idempotency_key: Option<StoredKey>,
+    /// Scoped to the caller.
+    pub(super) idempotency_key: Option<CallKey>,
     pub(super) last_event_id: u64,
     pub(super) context: MessageContext,
     pub(super) client: Client,

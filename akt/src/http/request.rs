@@ -6,13 +6,14 @@ use ring::digest::{Context, SHA256};
 use serde_json::Value;
 
 use super::cors::is_own_origin;
-use super::operation::{KeyUse, LAST_EVENT_ID, StoredKey};
+use super::operation::{KeyUse, LAST_EVENT_ID};
 use super::problem::{Class, Problem};
 use super::unique_fields::UniqueFields;
+use crate::actor::call::kind::CallKey;
 use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::HTTP_IDEMPOTENCY_KEY_BYTES;
-use crate::persistence::key_alias::{HTTP_KEY_PREFIX, KeyNotes};
+use crate::persistence::http_key::HTTP_KEY_PREFIX;
 use crate::wire::json::{Fields, Json, Object};
 use crate::wire::nested_json::read_json;
 
@@ -125,7 +126,7 @@ pub(super) fn idempotency_key(
     headers: &HeaderMap,
     keys: KeyUse,
     caller: &Caller,
-) -> Result<Option<StoredKey>, Problem> {
+) -> Result<Option<CallKey>, Problem> {
     let Some(key) = headers
         .get(IDEMPOTENCY_KEY)
         .filter(|_| keys != KeyUse::Ignored)
@@ -147,12 +148,10 @@ pub(super) fn idempotency_key(
     let unquoted = key
         .strip_prefix(b"\"")
         .and_then(|rest| rest.strip_suffix(b"\""));
-    Ok(Some(StoredKey {
-        text: scoped_key(key, caller),
-        notes: KeyNotes {
-            alias: unquoted.map(|key| scoped_key(key, caller)),
-            request: None,
-        },
+    Ok(Some(CallKey {
+        text: scoped_key(key, caller).into(),
+        alias: unquoted.map(|key| scoped_key(key, caller).into()),
+        request_hash: None,
     }))
 }
 

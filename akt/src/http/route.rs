@@ -348,7 +348,7 @@ impl Service {
         if let (Some(key), Some(body)) = (&mut idempotency_key, body)
             && shapes.runs_serde(operation.input.shapes(), Direction::Input)
         {
-            key.notes.request = Some(request::body_hash(body));
+            key.request_hash = Some(request::body_hash(body));
         }
         let client = Client::of(parts, &target.caller)?;
         Ok(Invocation {

@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 
@@ -17,8 +18,8 @@ use super::operation::{
 use super::problem::{Class, Problem};
 use super::response::HandlerError;
 use crate::actor::AskError;
+use crate::actor::call::kind::CallKey;
 use crate::base::time;
-use crate::persistence::key_alias::KeyNotes;
 use crate::saga::{
     KeyHash, Saga, SagaError, SagaExt, SagaRef, SagaSignal, SagaStatus, SignalError,
 };
@@ -194,14 +195,14 @@ async fn signal<S: Saga, T: SagaSignal>(
             .enter(|| match invocation.idempotency_key {
                 // All signals share one handler, so the name keeps their keys apart.
                 Some(key) => {
-                    let name = stable_id(T::NAME);
-                    let scoped = |key: String| format!("{key}/{name:x}");
-                    let call = call.idempotency_key(scoped(key.text));
-                    let call = call.with_notes(KeyNotes {
-                        alias: key.notes.alias.map(scoped),
-                        ..key.notes
-                    });
-                    call.timeout(timeout)
+                    let suffix = format!("/{:x}", stable_id(T::NAME));
+                    let scoped = |key: Bytes| Bytes::from([&key, suffix.as_bytes()].concat());
+                    let key = CallKey {
+                        text: scoped(key.text),
+                        alias: key.alias.map(scoped),
+                        ..key
+                    };
+                    call.with_key(key).timeout(timeout)
                 }
                 None => call.timeout(timeout).into_future(),
             })

@@ -1,26 +1,21 @@
-//! The bytes that akt puts in a store, and the envelopes that it sends to durable actors.
+//! The bytes that akt puts in a store.
 //!
 //! Each stored value is a version byte followed by the named encoding, which evolves as messages
 //! do.
 
 use std::collections::BTreeSet;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 
 #[cfg(feature = "cluster")]
 use super::record_kind::RecordKind;
 use super::{StoreError, StoreErrorKind};
-use crate::actor::WhenFull;
-use crate::actor::call::origin::Origin;
-use crate::actor::remoting::transport::{
-    DUE, ENVELOPE, ERASE_DROPPED, KEYED, SAVE, TASK, TRANSACTION, WAKE,
-};
-use crate::actor::{InboundCall, ReplySink, StoredState};
+use crate::actor::StoredState;
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
 use crate::wire::inspect::{Composite, Field};
 use crate::wire::{
-    AlignedBuffer, Arguments, CodedOrder, Dropped, EncodeError, Encoding, MethodId, NamedError,
-    NamedReader, NamedWriter, Purpose, UnknownFields, Wire, equal_but_for_marks,
+    AlignedBuffer, Arguments, CodedOrder, Dropped, EncodeError, MethodId, NamedError, NamedReader,
+    NamedWriter, Purpose, UnknownFields, Wire, equal_but_for_marks,
 };
 
 const VERSION: u8 = 1;
@@ -437,175 +432,5 @@ pub(super) fn read_note<T: Wire>(value: &Composite<'_>, name: &str) -> Option<T>
     T::decode_named(value.field(name)?, None).ok()
 }
 
-/// The fault of an envelope that an entity does not know.
-pub(super) const MALFORMED_ENVELOPE: &str = "malformed durable envelope";
-
 /// Takes the place of a handler in the names of the idempotency keys of transactions.
 pub(super) const TRANSACTION_METHOD: MethodId = MethodId::of("akt.transaction");
-
-/// One grain's call in a transaction.
-pub(crate) struct TransactionCall {
-    pub(crate) method: MethodId,
-    pub(crate) key: Option<Bytes>,
-    /// Tells the grain service what to do after the handler.
-    pub(crate) plan: Bytes,
-    pub(crate) body: Bytes,
-}
-
-impl TransactionCall {
-    fn encode(&self) -> Vec<u8> {
-        let key = self.key.as_deref().unwrap_or_default();
-        let key_length = u16::try_from(key.len()).unwrap_or(u16::MAX);
-        let plan_length = u32::try_from(self.plan.len()).unwrap_or(u32::MAX);
-        [
-            &[TRANSACTION][..],
-            &self.method.0.to_be_bytes(),
-            &key_length.to_be_bytes(),
-            &plan_length.to_be_bytes(),
-            key,
-            &self.plan,
-            &self.body,
-        ]
-        .concat()
-    }
-
-    /// Decodes what follows the tag.
-    fn decode(mut body: Bytes) -> Option<Self> {
-        let method = MethodId(body.try_get_u32().ok()?);
-        let key_length = usize::from(body.try_get_u16().ok()?);
-        let plan_length = usize::try_from(body.try_get_u32().ok()?).ok()?;
-        if key_length > DURABLE_NAME_BYTES || plan_length > body.len().checked_sub(key_length)? {
-            return None;
-        }
-        Some(Self {
-            method,
-            key: Some(body.split_to(key_length)).filter(|key| !key.is_empty()),
-            plan: body.split_to(plan_length),
-            body,
-        })
-    }
-}
-
-/// The body of a call to [`ENVELOPE`]: a tag byte, then big-endian fields.
-pub(crate) enum Envelope {
-    /// A call with an idempotency key.
-    Keyed {
-        method: MethodId,
-        key: Bytes,
-        body: Bytes,
-    },
-    /// Tells the entity to read the records that are due at `now`.
-    Wake {
-        now: u64,
-    },
-    /// Keeps a due record's place in the mailbox of the activation that read it.
-    Due {
-        activation: u64,
-        token: u64,
-    },
-    /// Makes the activation save its state, if it has a stored one.
-    Save,
-    /// Makes the activation erase dropped fields from its state and a page of entries.
-    EraseDropped {
-        from: Bytes,
-    },
-    /// An encoded [`Report`](super::task::Report).
-    Task(Bytes),
-    Transaction(TransactionCall),
-    /// Only activates a grain, whose handler `method` a transaction is about to call. It is encoded as
-    /// the start of that call, so it is authorized in the same way. With `READ_EVENTS` as the
-    /// method, it asks for the call hook's decision.
-    Load {
-        method: MethodId,
-    },
-}
-
-impl Envelope {
-    pub(crate) fn into_call(self, sink: Option<Box<dyn ReplySink>>) -> InboundCall {
-        let body = match self {
-            Self::Keyed { method, key, body } => {
-                let length = u16::try_from(key.len()).unwrap_or(u16::MAX);
-                [
-                    &[KEYED][..],
-                    &method.0.to_be_bytes(),
-                    &length.to_be_bytes(),
-                    &key,
-                    &body,
-                ]
-                .concat()
-            }
-            Self::Wake { now } => [&[WAKE][..], &now.to_be_bytes()].concat(),
-            Self::Due { activation, token } => {
-                [&[DUE][..], &activation.to_be_bytes(), &token.to_be_bytes()].concat()
-            }
-            Self::Save => vec![SAVE],
-            Self::EraseDropped { from } => [&[ERASE_DROPPED][..], &from].concat(),
-            Self::Task(report) => [&[TASK][..], &report].concat(),
-            Self::Transaction(call) => call.encode(),
-            Self::Load { method } => [&[TRANSACTION][..], &method.0.to_be_bytes()].concat(),
-        };
-        named_call(ENVELOPE, body.into(), sink)
-    }
-
-    pub(super) fn decode(call: &InboundCall) -> Option<Self> {
-        let mut body = call.body.clone();
-        Some(match body.try_get_u8().ok()? {
-            KEYED => {
-                let method = MethodId(body.try_get_u32().ok()?);
-                let length = usize::from(body.try_get_u16().ok()?);
-                let key = (length <= body.len().min(DURABLE_NAME_BYTES))
-                    .then(|| body.split_to(length))?;
-                Self::Keyed { method, key, body }
-            }
-            WAKE => Self::Wake {
-                now: body.try_get_u64().ok()?,
-            },
-            DUE => Self::Due {
-                activation: body.try_get_u64().ok()?,
-                token: body.try_get_u64().ok()?,
-            },
-            SAVE if call.origin == Origin::Service => Self::Save,
-            ERASE_DROPPED if call.origin == Origin::Service => Self::EraseDropped { from: body },
-            TASK => Self::Task(body),
-            TRANSACTION if body.len() == size_of::<u32>() => Self::Load {
-                method: MethodId(body.try_get_u32().ok()?),
-            },
-            TRANSACTION => Self::Transaction(TransactionCall::decode(body)?),
-            _ => return None,
-        })
-    }
-}
-
-/// Returns a call of the service. One that is made for someone else needs [`InboundCall::with_origin`].
-pub(crate) fn named_call(
-    method: MethodId,
-    body: Bytes,
-    sink: Option<Box<dyn ReplySink>>,
-) -> InboundCall {
-    InboundCall {
-        method,
-        fingerprint: 0,
-        body,
-        form: Encoding::Named,
-        hops: 0,
-        sink,
-        deadline: None,
-        when_full: WhenFull::Reject,
-        origin: Origin::Service,
-        checks_arguments: false,
-        extras: None,
-    }
-}
-
-/// Calls a closure when a call is answered or dropped.
-pub(crate) struct OnDone<F>(pub(crate) F);
-
-impl<F: FnOnce() + Send + Sync> ReplySink for OnDone<F> {
-    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {
-        self.0();
-    }
-
-    fn fault(self: Box<Self>, _: crate::actor::AskFault) {
-        self.0();
-    }
-}

@@ -13,7 +13,7 @@ use bytes::Bytes;
 
 use super::digest::Digest;
 use super::format::{SAGA_KEY_PREFIX, note};
-use super::key_alias::HTTP_KEY_PREFIX;
+use super::http_key::HTTP_KEY_PREFIX;
 use crate::actor::durable::methods::Canonical;
 use crate::actor::{Caller, InboundCall};
 use crate::base::identity::Identity;

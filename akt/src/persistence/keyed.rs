@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::format::{Envelope, check_idempotency_key};
-use super::key_alias::{self, KeyNotes};
+use super::format::check_idempotency_key;
 use crate::actor::call::caller_scope::{NotACall, NotSentUseScope};
+use crate::actor::call::kind::{CallKey, CallKind};
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::target::{Activations, DefaultTimeout, OptionsSource};
@@ -47,11 +47,14 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// # Ok(()) }
     /// ```
     pub fn idempotency_key(self, key: impl AsRef<[u8]>) -> KeyedCall<P, T, E> {
+        self.with_key(CallKey::new(Bytes::copy_from_slice(key.as_ref())))
+    }
+
+    pub(crate) fn with_key(self, key: CallKey) -> KeyedCall<P, T, E> {
         let (actor, message, reply) = self.into_all();
         let target = Keyed {
             actor: actor.clone(),
-            key: Bytes::copy_from_slice(key.as_ref()),
-            notes: KeyNotes::default(),
+            key,
         };
         KeyedCall {
             target,
@@ -70,12 +73,6 @@ pub struct KeyedCall<P, T, E = std::convert::Infallible> {
 }
 
 impl<P: WireProtocol + Send, T: Send + 'static, E: Send + 'static> KeyedCall<P, T, E> {
-    #[cfg(all(feature = "http", feature = "saga"))]
-    pub(crate) fn with_notes(mut self, notes: KeyNotes) -> Self {
-        self.target.notes = notes;
-        self
-    }
-
     /// Sends the message without waiting for a reply.
     ///
     /// # Errors
@@ -117,11 +114,10 @@ impl<P: WireProtocol, T, E> fmt::Debug for KeyedCall<P, T, E> {
     }
 }
 
-/// Puts a message in an envelope and passes it on.
+/// Serializes a message, adds the key, and passes it on.
 struct Keyed<P> {
     actor: ActorRef<P>,
-    key: Bytes,
-    notes: KeyNotes,
+    key: CallKey,
 }
 
 impl<P: WireProtocol + Send> Keyed<P> {
@@ -131,13 +127,13 @@ impl<P: WireProtocol + Send> Keyed<P> {
 }
 
 impl<P: WireProtocol> Keyed<P> {
-    fn wrap(&self, message: P) -> Result<P, Unsent<P>> {
+    fn serialize(&self, message: P) -> Result<P, Unsent<P>> {
         let message = match message.into_inbound() {
-            // A full mailbox returned the envelope.
-            Ok(envelope) => return Ok(P::from_inbound(envelope)),
+            // A full mailbox has returned the serialized call.
+            Ok(call) => return Ok(P::from_inbound(call)),
             Err(message) => message,
         };
-        let fault = match check_idempotency_key(&self.key) {
+        let fault = match check_idempotency_key(&self.key.text) {
             Err(error) => Some(SendFault::Store(error)),
             Ok(()) => (!<P::Remoting as Remoting>::REMOTE).then_some(SendFault::NotRemote),
         };
@@ -150,25 +146,19 @@ impl<P: WireProtocol> Keyed<P> {
             Some(system) => system.enter(|| message.encode(&mut loopback))?,
             None => message.encode(&mut loopback)?,
         }
-        let mut call = loopback.into_call();
-        let envelope = Envelope::Keyed {
-            method: call.method,
-            key: self.key.clone(),
-            body: key_alias::attach(&call.body, &self.notes),
-        };
-        let envelope = envelope.into_call(call.sink.take());
-        let envelope = envelope.with_origin(Origin::current());
-        Ok(P::from_inbound(Box::new(envelope)))
+        let mut call = loopback.into_call().with_origin(Origin::current());
+        call.set_kind(CallKind::Keyed(Box::new(self.key.clone())));
+        Ok(P::from_inbound(Box::new(call)))
     }
 }
 
 impl<P: WireProtocol + Send> RefTarget<P> for Keyed<P> {
     fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
-        self.actor.deliver(self.wrap(message)?)
+        self.actor.deliver(self.serialize(message)?)
     }
 
     fn deliver_waiting(&self, message: P) -> Waiting<'_, P> {
-        Box::pin(async move { self.actor.deliver_waiting(self.wrap(message)?).await })
+        Box::pin(async move { self.actor.deliver_waiting(self.serialize(message)?).await })
     }
 
     fn path(&self) -> ActorPath {

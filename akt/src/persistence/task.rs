@@ -310,7 +310,7 @@ pub(crate) enum Action {
     Fail(Failure),
 }
 
-/// The contents of a task's envelope.
+/// What an attempt tells its grain. It is the body of a call.
 pub(crate) struct Report {
     pub(crate) attempt: AttemptId,
     pub(crate) action: Action,

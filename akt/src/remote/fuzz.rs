@@ -2,11 +2,13 @@
 
 use crate::remote::call::context::Body;
 use crate::remote::call::error_code::fault_of;
+use crate::remote::call::kind;
 use crate::remote::proto::compression::unpack;
 use crate::remote::proto::frame::{Frame, Kind};
 use crate::remote::proto::handshake::{Hello, Refusal};
 use crate::remote::proto::reader::{FrameReader, Read};
 use crate::remote::proto::{cbor, protocols};
+use crate::wire::{Encoding, MethodId};
 
 const LIMIT: usize = 100_000;
 
@@ -26,6 +28,14 @@ pub fn frames(input: &[u8]) {
                         let mut frames = unpack(&frame, LIMIT).unwrap_or_default();
                         assert!(frames.len() <= LIMIT);
                         while Frame::split(&mut frames).is_some() {}
+                    }
+                    Kind::Call | Kind::GrainCall => {
+                        let method = MethodId(frame.header.method);
+                        drop(kind::decode(
+                            &mut frame.into_body(),
+                            method,
+                            Encoding::Named,
+                        ));
                     }
                     Kind::Refuse => drop(Refusal::decode(&frame)),
                     Kind::Context => drop(cbor::decode::<Body>(frame.body())),

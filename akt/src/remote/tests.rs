@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::proto::frame::{Frame, Header, Kind, frame};
+use super::proto::frame::{Frame, HAS_KIND, Header, Kind, frame};
 use super::*;
+use crate::actor::call::kind::{CallKey, CallKind, NO_HANDLER};
 use crate::actor::{
     ActorPath, ActorRef, AskError, AskFault, Call, InboundCall, MethodInfo, Outbound, PendingReply,
     Protocol, RefTarget, RejectedCall, RemoteYes, Reply, SendFault, Signal, StopKind, Unsent,
-    WhenFull, WireProtocol, send_call,
+    WireProtocol, send_call,
 };
 use crate::base::{limits, time};
 use crate::remote::call::caller::Caller;
 use crate::remote::call::inbound::Inbound;
 use crate::remote::call::retry::RetryOnce;
+use crate::remote::compat::method_map::{Mapping, MethodMap};
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, Arguments, Encoding, KindId, Method, MethodId, Wire};
 
@@ -315,19 +317,7 @@ async fn unforwardable_call_is_returned() {
     let b = node().await;
     let _known = a.core.peer(b.local_addr());
     soon(a.shutdown()).await;
-    let call = InboundCall {
-        method: MethodId::of(SAY),
-        fingerprint: 0,
-        body: Bytes::new(),
-        form: Encoding::Archived,
-        hops: 0,
-        deadline: None,
-        when_full: WhenFull::Reject,
-        origin: crate::actor::call::origin::Origin::Service,
-        checks_arguments: false,
-        extras: None,
-        sink: None,
-    };
+    let call = InboundCall::plain(MethodId::of(SAY), Bytes::new());
     let (fault, call) = a
         .forward(b.local_addr(), KindId(7), b"LH400", call)
         .expect_err("it is shut down");
@@ -390,6 +380,96 @@ struct Heard(flume::Sender<Result<Vec<u8>, AskFault>>);
 impl PendingReply for Heard {
     fn complete(self: Box<Self>, outcome: Result<&[u8], AskFault>) {
         let _ = self.0.send(outcome.map(<[u8]>::to_vec));
+    }
+}
+
+#[tokio::test]
+async fn keyed_call_keeps_the_alias_and_the_resend_of_its_handler() {
+    let a = node().await;
+    let b = node().await;
+    let (sender, kept) = flume::unbounded();
+    b.set_grain_handler(Arc::new(Keeper(sender)));
+    let peer = a.core.peer(b.local_addr());
+    let former = MethodId::of("tell");
+    let method_map = MethodMap::Except(Arc::new([Mapping {
+        ours: METHOD.id,
+        theirs: former,
+        form: Encoding::Archived,
+    }]));
+    let target = Target::Grain {
+        is_accepted: false,
+        kind: KindId(7),
+        key: b"LH1",
+        hops: 0,
+    };
+    let keyed = CallKind::Keyed(Box::new(CallKey::new("k".into())));
+    static REPEATABLE: Method = METHOD.idempotent();
+
+    for method in [METHOD, &REPEATABLE] {
+        let mut loopback = crate::actor::remoting::loopback::Loopback::new(Encoding::Named);
+        loopback.body(method, 0, &mut |_, _| Ok(())).unwrap();
+        loopback.commit(Some(Box::new(Heard(flume::unbounded().0))));
+        let mut call = loopback.into_call();
+        call.set_kind(keyed.clone());
+        let message = Echo::Inbound(Box::new(call));
+        call::outbound::send(&peer, target, &method_map, message, None).unwrap();
+
+        let received = soon(kept.recv_async()).await.unwrap();
+        assert_eq!((received.method, received.kind()), (former, &keyed));
+        let has_copy = peer.kept.load(std::sync::atomic::Ordering::Relaxed) > 0;
+        assert_eq!(has_copy, method.idempotent);
+    }
+}
+
+/// Asks a node whose grains take any call, and returns the kind that reaches them or else the fault.
+async fn kind_at_grain(from: &Remote, to: &Remote, body: &[u8]) -> Result<CallKind, AskFault> {
+    let (sender, kept) = flume::bounded(1);
+    to.set_grain_handler(Arc::new(Keeper(sender)));
+    let header = Header {
+        target: 7,
+        method: NO_HANDLER.0,
+        code: compat::method_map::form_code(Encoding::Named) | HAS_KIND,
+        ..Header::new(Kind::GrainCall)
+    };
+    let mut call = AlignedBuffer::new();
+    call.extend_from_slice(&frame(header, b"LH1", body));
+    let (sender, heard) = flume::bounded(1);
+    let waiting = peer::Waiting::Reply(Box::new(Heard(sender)));
+    let peer = from.core.peer(to.local_addr());
+    assert!(peer.request(Some(7), &mut call, Some(waiting)));
+    tokio::select! {
+        call = soon(kept.recv_async()) => Ok(call.unwrap().kind().clone()),
+        outcome = heard.recv_async() => Err(outcome.unwrap().unwrap_err()),
+    }
+}
+
+#[tokio::test]
+async fn peer_is_refused_a_malformed_kind_and_one_that_is_only_for_members() {
+    let sender = node().await;
+    for permissions in [Permissions::MEMBER, Permissions::CALL | Permissions::MANAGE] {
+        let host = || start(Remote::builder().authorize(move |_| permissions));
+        for kind in call::kind::tests::kinds() {
+            let is_internal = matches!(
+                kind,
+                CallKind::Preload
+                    | CallKind::Stored(_)
+                    | CallKind::TaskReport
+                    | CallKind::Wake { .. }
+                    | CallKind::Save
+                    | CallKind::EraseDropped
+            );
+            let body = call::kind::tests::encoded(&kind);
+            let expected = match is_internal && permissions != Permissions::MEMBER {
+                true => Err(SendFault::Unauthorized.into()),
+                false => Ok(kind),
+            };
+            assert_eq!(kind_at_grain(&sender, &host().await, &body).await, expected);
+        }
+        let malformed = kind_at_grain(&sender, &host().await, &[0xff]).await;
+        assert!(
+            matches!(malformed, Err(AskFault::Decode(_))),
+            "{malformed:?}"
+        );
     }
 }
 

@@ -14,13 +14,13 @@ use bytes::Bytes;
 
 use super::lost_attempt::{AttemptGuard, KeyRecordSlot, SagaName};
 use super::step::{AttemptError, Outcome, ask_plainly};
-use crate::actor::{AskFault, SendFault};
+use crate::actor::call::kind::{CallKey, CallKind};
+use crate::actor::{AskFault, InboundCall, SendFault};
 use crate::base::backoff::Backoff;
 use crate::base::time::{self, Instant};
 use crate::grain::Grains;
 use crate::grain::transaction::Begin;
 use crate::persistence::entity::Entity;
-use crate::persistence::format::Envelope;
 use crate::persistence::journal::Journal;
 use crate::persistence::store::RecordId;
 use crate::persistence::stored_call::StoredCall;
@@ -189,13 +189,9 @@ impl KeyedAction {
         let grains = self.grains.as_ref().ok_or(SendFault::NoGrains)?;
         match &self.request {
             KeyedRequest::Call { kind, key, call } => {
-                let envelope = Envelope::Keyed {
-                    method: call.method,
-                    key: idempotency_key,
-                    body: call.body.clone(),
-                };
-                let reply = grains.ask_encoded(*kind, key, envelope.into_call(None));
-                reply.await.map(Ok)
+                let keyed = CallKind::Keyed(Box::new(CallKey::new(idempotency_key)));
+                let call = InboundCall::new(keyed, call.method, call.body.clone());
+                grains.ask_encoded(*kind, key, call).await.map(Ok)
             }
             KeyedRequest::Transaction(begin) => {
                 let ask = || begin.ask(grains, idempotency_key.clone(), key_record);

@@ -16,12 +16,14 @@ use super::signal::Buffered;
 use super::{FinalError, StepError, StepPolicy};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
-use crate::actor::{ActorRef, AskFault, Call, SendFault, StoreError, StoreErrorKind, WireProtocol};
+use crate::actor::{
+    ActorRef, AskFault, Call, InboundCall, SendFault, StoreError, StoreErrorKind, WireProtocol,
+};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::Grains;
 use crate::grain::transaction::Begin;
-use crate::persistence::format::{self, named_call};
+use crate::persistence::format;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::{CallFailure, StoredCall};
 use crate::system::ActorSystem;
@@ -367,7 +369,7 @@ pub(super) async fn ask_plainly(
 ) -> Result<Bytes, AskFault> {
     let grains = grains.ok_or(SendFault::NoGrains)?;
     loop {
-        let call = named_call(call.method, call.body.clone(), None);
+        let call = InboundCall::plain(call.method, call.body.clone());
         match grains.ask_encoded(kind, key, call).await {
             Err(fault) if fault.is_unknown_argument() => time::sleep(UPGRADE_RETRY).await,
             reply => return reply,

@@ -12,6 +12,7 @@ mod events;
 mod files;
 mod fixtures;
 mod handler_errors;
+mod handler_options;
 mod handwritten;
 mod key_scopes;
 mod key_text;

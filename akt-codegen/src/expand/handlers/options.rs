@@ -40,7 +40,7 @@ pub(crate) fn option_items(block: &Block<'_>, handlers: &[Handler]) -> TokenStre
     });
     let any_enabled = any_enabled(&configured);
     let timeouts = timeouts(&configured);
-    let inbound = inbound_priority(block, &configured);
+    let inbound = inbound_options(block, &configured);
     quote! {
         const MANNERS: ::core::primitive::bool = #any_enabled;
         #timeouts
@@ -118,15 +118,23 @@ pub(crate) fn immediate(block: &Block<'_>, handlers: &[Handler]) -> Option<Token
     })
 }
 
-/// Generates the match arm that gives a remote call its priority before it is deserialized.
-fn inbound_priority(block: &Block<'_>, configured: &[&Handler]) -> Option<TokenStream> {
+/// Generates the match arm that gives a serialized call the options that a mailbox reads.
+fn inbound_options(block: &Block<'_>, configured: &[&Handler]) -> Option<TokenStream> {
     let akt = block.akt;
     let protocol = block.protocol;
     let entries: Vec<TokenStream> = configured
         .iter()
         .filter_map(|handler| {
-            let (_, priority) = handler.dispatch_options.raised_priority()?;
-            let priority = Literal::u8_unsuffixed(*priority);
+            let options = &handler.dispatch_options;
+            let reentrant = options.reentrant.is_some().then(|| quote!(.reentrant()));
+            let priority = options.raised_priority().map(|(_, priority)| {
+                let priority = Literal::u8_unsuffixed(*priority);
+                quote!(.priority(#priority))
+            });
+            if reentrant.is_none() && priority.is_none() {
+                return None;
+            }
+            let options = quote!(#akt::HandlerOptions::PLAIN #reentrant #priority);
             let conditions = &handler.method.forwarded.conditions;
             let name = &handler.name;
             let method = if block.has_codec(handler) {
@@ -135,11 +143,11 @@ fn inbound_priority(block: &Block<'_>, configured: &[&Handler]) -> Option<TokenS
             } else {
                 quote!(None)
             };
-            Some(quote!(#conditions (#name, ::core::option::Option::#method, #priority)))
+            Some(quote!(#conditions (#name, ::core::option::Option::#method, #options)))
         })
         .collect();
     (!entries.is_empty()).then(|| {
-        quote!(#protocol::__Inbound(__call) => #akt::inbound_priority::<Self>(__call, &[#(#entries),*]),)
+        quote!(#protocol::__Inbound(__call) => #akt::inbound_options::<Self>(__call, &[#(#entries),*]),)
     })
 }
 

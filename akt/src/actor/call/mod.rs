@@ -7,6 +7,7 @@ pub(crate) mod caller_scope;
 mod deadline;
 pub(crate) mod deferred_send;
 pub(super) mod expiry;
+pub(crate) mod kind;
 pub(crate) mod message_context;
 pub(crate) mod origin;
 pub(crate) mod reading;

@@ -165,7 +165,7 @@ impl Turn<'_> {
     /// Returns the handler's options. That requires decoding a remote call, which may fail.
     fn options_of(&mut self, message: &mut dyn AnyMessage) -> Option<HandlerOptions> {
         match message.take_inbound() {
-            Some(call) if let Some(options) = self.options_in_envelope(&call) => {
+            Some(call) if let Some(options) = self.intercept_options(&call) => {
                 message.set_inbound(call);
                 Some(options)
             }

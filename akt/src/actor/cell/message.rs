@@ -265,13 +265,13 @@ impl dyn AnyMessage {
         result
     }
 
-    /// Returns `true` for the envelope of a reminder or durable send.
+    /// Returns `true` for the placeholder of a reminder or durable send.
     pub(super) fn is_stored_call(&mut self) -> bool {
         self.without_context(|message| {
             message.take_inbound().is_some_and(|call| {
-                let is_due = call.is_due();
+                let is_stored = call.kind().is_stored();
                 message.set_inbound(call);
-                is_due
+                is_stored
             })
         })
     }

@@ -38,19 +38,19 @@ pub(crate) trait Gate: OutputGate {
         needs_turn: &mut dyn FnMut() -> bool,
     ) -> Decision;
 
-    /// Starts one read for an envelope that is not [known](Until::Known), and for those that follow it.
+    /// Starts one read for a call that is not [known](Until::Known), and for those that follow it.
     /// The gate is [busy](Status::Busy) until that ends.
-    fn look_up(&self, for_each_envelope: &mut dyn FnMut(Visit<'_>));
+    fn look_up(&self, for_each_call: &mut dyn FnMut(Visit<'_>));
 
-    /// Returns a copy of the call inside an envelope, without its caller.
-    fn peek(&self, envelope: &InboundCall) -> Option<InboundCall>;
+    /// Returns the plain call that [`open`](Self::open) would pass to a handler, without its caller.
+    fn peek(&self, call: &InboundCall) -> Option<InboundCall>;
 
-    /// Returns `true` if the envelope's step must write the state, although it runs no handler.
-    fn saves_state(&self, envelope: &InboundCall) -> bool;
+    /// Returns `true` if the call's step must write the state, although it runs no handler.
+    fn saves_state(&self, call: &InboundCall) -> bool;
 
-    /// Opens an envelope. If its call must be handled, passes it to `decode`, which returns whether
-    /// the handler will run.
-    fn open(&self, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool);
+    /// Opens a call that [needs the gate](crate::actor::call::kind::CallKind::needs_gate). If a handler must run,
+    /// passes a plain call to `decode`, which returns whether it will.
+    fn open(&self, call: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool);
 
     /// Precedes a handler, callback or hook, and saves what its commit or undo needs of the state.
     ///
@@ -58,7 +58,7 @@ pub(crate) trait Gate: OutputGate {
     /// outcome of a lifecycle hook.
     fn begin(&self, state: &dyn StoredState, access: Access, is_handler: bool) -> Option<Undoable>;
 
-    /// Stores a call that is stashed while a stored call is handled, and returns the envelope to stash
+    /// Stores a call that is stashed while a stored call is handled, and returns the placeholder to stash
     /// instead. Returns `call` itself if it cannot be stored.
     fn stash(&self, call: InboundCall) -> InboundCall;
 
@@ -86,7 +86,7 @@ pub(crate) trait OutputGate: Any + Send + Sync {
     fn note(&self, fact: Fact);
 
     /// Returns what the reply to the running step's call needs in order to be held, or `None` if the
-    /// call has come in an envelope, whose reply the gate already holds.
+    /// gate has opened the call, and so already holds its reply.
     fn open_reply(&self) -> Option<HeldReply>;
 
     /// Lets the handler's `Err` discard the running step, and returns `true` unless a transaction does that.
@@ -113,7 +113,7 @@ pub(crate) struct Recovered {
     pub(crate) is_deleted: bool,
     /// The grain has no stored data, and its kind expires. It is new, or has lost its row after a deletion.
     pub(crate) may_have_expired: bool,
-    /// The envelopes of the stored calls that a restart has interrupted.
+    /// The placeholders of the stored calls that a restart has interrupted.
     pub(crate) overdue: Vec<InboundCall>,
 }
 
@@ -122,9 +122,9 @@ pub(crate) struct Recovered {
 pub(crate) enum Until<'a> {
     /// The next message needs no check of the store. Otherwise, this starts one.
     Verified,
-    /// The envelope can be opened without a [read](Gate::look_up), which the caller must otherwise start.
+    /// The call can be opened without a [read](Gate::look_up), which the caller must otherwise start.
     Known(&'a InboundCall),
-    /// The envelope may be handled although the actor is [in a transaction](Status::InTransaction).
+    /// The call may be handled although the actor is [in a transaction](Status::InTransaction).
     Chained(&'a InboundCall),
     /// The actor is in no transaction.
     Unlocked,

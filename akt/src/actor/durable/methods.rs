@@ -10,7 +10,7 @@ use crate::actor::remoting::private::PrivateMethod;
 #[cfg(feature = "cluster")]
 use crate::actor::remoting::signature::Signature;
 use crate::actor::remoting::transport::InboundCall;
-use crate::wire::{CodedOrder, Encoding, MethodId, Purpose};
+use crate::wire::{CodedOrder, MethodId, Purpose};
 
 /// The handlers that can receive a serialized call, with the actor's type erased.
 #[derive(Debug, Clone, Copy)]
@@ -74,7 +74,7 @@ impl MethodTable {
     /// Decodes arguments in the named encoding as the actor does, and returns why that fails.
     #[cfg(feature = "cluster")]
     pub(crate) fn rejection(&self, method: MethodId, body: &Bytes) -> Option<RejectedCall> {
-        (self.rejection)(named_call(method, body))
+        (self.rejection)(InboundCall::plain(method, body.clone()))
     }
 
     #[cfg(feature = "cluster")]
@@ -107,7 +107,7 @@ impl MethodTable {
 
     /// Formats arguments in the named encoding, without the redacted ones.
     pub(crate) fn show(&self, method: MethodId, body: &Bytes) -> Option<String> {
-        let text = (self.show)(named_call(method, body))?;
+        let text = (self.show)(InboundCall::plain(method, body.clone()))?;
         // The release that stored the call may redact fields that this one does not.
         let is_secret = crate::wire::inspect::has_redacted_field(body);
         Some(if is_secret { "…".to_owned() } else { text })
@@ -142,7 +142,7 @@ impl MethodTable {
 
     fn compared(&self, method: MethodId, body: &Bytes, order: CodedOrder) -> Option<Loopback> {
         let mut loopback = Loopback::named(Purpose::Comparison(order)).allow_private(true);
-        (self.reencode)(named_call(method, body), &mut loopback).then_some(loopback)
+        (self.reencode)(InboundCall::plain(method, body.clone()), &mut loopback).then_some(loopback)
     }
 }
 
@@ -156,13 +156,6 @@ impl Handler {
             fingerprint: 0,
         }
     }
-}
-
-fn named_call(method: MethodId, body: &Bytes) -> InboundCall {
-    let mut call = Loopback::new(Encoding::Named).into_call();
-    call.method = method;
-    call.body = body.clone();
-    call
 }
 
 fn all_methods<P: WireProtocol>() -> Vec<MethodInfo> {

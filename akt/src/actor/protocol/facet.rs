@@ -287,19 +287,19 @@ pub fn decode_implemented<P: WireProtocol>(call: InboundCall) -> Result<P, Rejec
     }
 }
 
-/// Returns options with the priority of the handler that will handle `call`. `handlers` lists the
-/// name, own wire method and priority of each handler that has one.
+/// Returns the options that a mailbox needs of the handler that will handle `call`: its priority, and whether it
+/// is reentrant. `handlers` lists the name, own wire method and these options of each handler that sets one.
 #[doc(hidden)]
 #[must_use]
-pub fn inbound_priority<P: WireProtocol>(
+pub fn inbound_options<P: WireProtocol>(
     call: &InboundCall,
-    handlers: &[(&str, Option<&Method>, u8)],
+    handlers: &[(&str, Option<&Method>, HandlerOptions)],
 ) -> HandlerOptions {
     let declared = declaring::<P>(call.method).map(|(_, name)| name);
     let handler = handlers.iter().find(|(name, own, _)| {
         declared == Some(name) || own.is_some_and(|own| own.answers(call.method))
     });
-    HandlerOptions::PLAIN.priority(handler.map_or(0, |(_, _, priority)| *priority))
+    handler.map_or(HandlerOptions::PLAIN, |(_, _, options)| *options)
 }
 
 /// Returns the name of the handler or protocol method with this ID.

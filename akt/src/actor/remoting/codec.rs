@@ -563,6 +563,9 @@ impl InboundCall {
         T: Send + 'static,
         E: Send + 'static,
     {
+        if !self.kind().is_direct() {
+            return Err(self.unsupported_kind());
+        }
         let is_checked = self.form == Encoding::Named && self.checks_arguments;
         if is_checked && let Some(unknown) = UnknownArgument::find(&self.body, method) {
             return Err(self.with_unknown_argument(unknown));
@@ -660,31 +663,38 @@ impl InboundCall {
         }
     }
 
+    /// Rejects a call that only a durable actor or a grain can take.
+    #[cold]
+    fn unsupported_kind(&mut self) -> RejectedCall {
+        let reason = if self.kind().is_subscription() {
+            "only a grain can be watched"
+        } else {
+            "an idempotency key requires a durable actor"
+        };
+        self.rejected(AskFault::Refused(reason.into()))
+    }
+
     /// Rejects a call to an unknown method.
     #[must_use]
     pub fn unknown_method(mut self) -> RejectedCall {
-        let fault = if self.is_envelope() {
-            AskFault::Refused("an idempotency key requires a durable actor".into())
-        } else {
-            AskFault::unknown_handler(self.method)
-        };
-        RejectedCall {
-            sink: self.sink.take(),
-            fault,
-            expected: None,
-            unknown_argument: None,
+        if !self.kind().is_direct() {
+            return self.unsupported_kind();
         }
+        self.rejected(AskFault::unknown_handler(self.method))
     }
 
     /// Rejects the call with `fault`.
     pub fn refuse(mut self, fault: AskFault) {
+        self.rejected(fault).reject();
+    }
+
+    fn rejected(&mut self, fault: AskFault) -> RejectedCall {
         RejectedCall {
             sink: self.sink.take(),
             fault,
             expected: None,
             unknown_argument: None,
         }
-        .reject();
     }
 }
 
@@ -730,8 +740,8 @@ impl Drop for InboundCall {
     fn drop(&mut self) {
         // A call that was never opened was never handled.
         if let Some(sink) = self.sink.take() {
-            // An envelope is deferred and rejected like a decoded message.
-            let reason = unhandled_reason().filter(|_| self.is_envelope());
+            // A call for the gate stays serialized while it is deferred, and is rejected like a decoded message.
+            let reason = unhandled_reason().filter(|_| self.kind().needs_gate());
             sink.fault(reason.unwrap_or(AskFault::Stopped));
         }
     }

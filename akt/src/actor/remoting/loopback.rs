@@ -121,6 +121,7 @@ pub(crate) struct Loopback {
     allows_private: bool,
     method: MethodId,
     fingerprint: u32,
+    is_idempotent: bool,
     body: AlignedBuffer,
     sink: Option<Box<dyn ReplySink>>,
 }
@@ -132,6 +133,7 @@ impl Loopback {
             allows_private: false,
             method: MethodId(0),
             fingerprint: 0,
+            is_idempotent: false,
             body: AlignedBuffer::new(),
             sink: None,
         }
@@ -178,6 +180,7 @@ impl Loopback {
             when_full: WhenFull::Reject,
             origin: Origin::Unknown,
             checks_arguments: false,
+            is_idempotent: self.is_idempotent,
             extras: None,
         }
     }
@@ -195,6 +198,7 @@ impl Outbound for Loopback {
         }
         self.method = method.id;
         self.fingerprint = fingerprint;
+        self.is_idempotent = method.idempotent;
         encode(&mut self.body, self.form).map_err(fault)
     }
 

@@ -4,29 +4,17 @@
 //! for markers. So a marker is encoded as a call that has already expired. The actor drops it without
 //! decoding it, and notifies its sink.
 
-use bytes::Bytes;
-
-use crate::actor::call::origin::Origin;
-use crate::actor::{AskFault, InboundCall, ReplySink, WhenFull};
+use crate::actor::call::kind::CallKind;
+use crate::actor::{AskFault, InboundCall, ReplySink};
 use crate::base::time;
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};
+use crate::wire::{AlignedBuffer, EncodeError};
 
 impl InboundCall {
     /// Returns a marker that runs `reached` when the actor takes it from its mailbox.
     pub(crate) fn marker(reached: impl FnOnce() + Send + Sync + 'static) -> Self {
-        Self {
-            method: MethodId(0),
-            fingerprint: 0,
-            body: Bytes::new(),
-            form: Encoding::Archived,
-            hops: 0,
-            sink: Some(Box::new(Marker(reached))),
-            deadline: Some(time::now()),
-            when_full: WhenFull::Reject,
-            origin: Origin::Service,
-            checks_arguments: false,
-            extras: None,
-        }
+        let mut call = Self::bare(CallKind::Plain).with_sink(Some(Box::new(Marker(reached))));
+        call.deadline = Some(time::now());
+        call
     }
 }
 

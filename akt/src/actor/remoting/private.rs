@@ -67,9 +67,10 @@ impl<R, A, T, E> NotSerializable<A, T, E> for PrivateProbe<R, A, T, E> {}
 
 #[cfg(feature = "remote")]
 impl InboundCall {
-    /// Returns `true` if this call, or the one in its envelope, is for one of these handlers.
+    /// Returns `true` if this call is for one of these handlers.
     pub(crate) fn is_for(&self, handlers: &[PrivateMethod]) -> bool {
-        let id = self.keyed_method().unwrap_or(self.method);
-        handlers.iter().any(|handler| handler.method.id == id)
+        handlers
+            .iter()
+            .any(|handler| handler.method.id == self.method)
     }
 }

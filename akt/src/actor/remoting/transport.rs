@@ -2,8 +2,9 @@
 
 use std::fmt;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 
+use crate::actor::call::kind::{CallKind, NO_HANDLER};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
@@ -11,37 +12,6 @@ use crate::actor::error::{AskFault, SendFault};
 use crate::actor::reply::Handover;
 use crate::base::time::Instant;
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, Method, MethodId};
-
-/// The method of calls that a durable actor unwraps, such as those with an idempotency key.
-pub(crate) const ENVELOPE: MethodId = MethodId::of("akt.durable.envelope");
-/// Takes the place of a handler in the envelope that asks the call hook about reading a grain's events.
-#[cfg(any(feature = "cluster", feature = "persistence"))]
-pub(crate) const READ_EVENTS: MethodId = MethodId::of("akt.events");
-/// The method of a call that subscribes to a grain's changes or broadcasts.
-#[cfg(any(feature = "cluster", feature = "persistence"))]
-pub(crate) const SUBSCRIBE: MethodId = MethodId::of("akt.live.subscribe");
-/// Marks a subscription or a view's read. Both use the named encoding, which has no other use for a
-/// fingerprint.
-#[cfg(feature = "cluster")]
-pub(crate) const SUBSCRIBER_FINGERPRINT: u32 = u32::MAX;
-/// The first byte of an envelope with an idempotency key. The call's method follows.
-pub(crate) const KEYED: u8 = 0;
-/// The first byte of an envelope whose call is part of a transaction. The method follows here too.
-pub(crate) const TRANSACTION: u8 = 5;
-/// The first byte of the envelope that makes a grain read its due records.
-#[cfg(feature = "persistence")]
-pub(crate) const WAKE: u8 = 1;
-/// The first byte of the envelope of a reminder or durable send.
-pub(crate) const DUE: u8 = 2;
-/// The first byte of the envelope with a durable task's report.
-#[cfg(feature = "persistence")]
-pub(crate) const TASK: u8 = 6;
-/// The first byte of the envelope that makes a grain erase dropped fields.
-#[cfg(feature = "persistence")]
-pub(crate) const ERASE_DROPPED: u8 = 7;
-/// The only byte of the envelope that makes a grain save its state.
-#[cfg(feature = "persistence")]
-pub(crate) const SAVE: u8 = 8;
 
 /// Serializes all or part of a message in the receiver's encoding.
 pub(crate) type Encode<'a> =
@@ -130,13 +100,28 @@ pub trait ReplySink: Send + Sync {
     }
 }
 
-/// A call from another node, not decoded yet.
+/// Calls a closure when a call is answered or dropped.
+#[cfg(feature = "persistence")]
+pub(crate) struct OnDone<F>(pub(crate) F);
+
+#[cfg(feature = "persistence")]
+impl<F: FnOnce() + Send + Sync> ReplySink for OnDone<F> {
+    fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {
+        self.0();
+    }
+
+    fn fault(self: Box<Self>, _: AskFault) {
+        self.0();
+    }
+}
+
+/// A serialized call, which has come from another node or needs a durable actor's gate.
 pub struct InboundCall {
-    /// The method.
+    /// The handler's method, if the kind of the call names a handler.
     pub method: MethodId,
     /// The caller's schema fingerprint for the method.
     pub fingerprint: u32,
-    /// The arguments, aligned to 16.
+    /// The arguments. Archived ones are aligned to 16.
     pub body: Bytes,
     /// The encoding of the arguments and the reply.
     pub form: Encoding,
@@ -151,6 +136,9 @@ pub struct InboundCall {
     pub(crate) origin: Origin,
     /// Set when the call is decoded for its handler, and not just to be inspected.
     pub(crate) checks_arguments: bool,
+    /// The call was made on this node for an `idempotent` handler, so it is sent again if its reply is lost.
+    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
+    pub(crate) is_idempotent: bool,
     pub(crate) extras: Option<Box<CallExtras>>,
 }
 
@@ -170,6 +158,7 @@ pub(crate) enum WhenFull {
 #[derive(Default)]
 #[cfg_attr(not(feature = "remote"), allow(dead_code))]
 pub(crate) struct CallExtras {
+    kind: CallKind,
     pub(crate) context: Option<MessageContext>,
     /// Set when an ask reaches the directory of a durable kind.
     budget: Option<TimeBudget>,
@@ -177,7 +166,73 @@ pub(crate) struct CallExtras {
     pub(crate) charges: Vec<Box<dyn std::any::Any + Send + Sync>>,
 }
 
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 impl InboundCall {
+    /// Returns a tell of the service, with a body in the named encoding.
+    pub(crate) fn new(kind: CallKind, method: MethodId, body: Bytes) -> Self {
+        debug_assert!(kind.names_handler() || method == NO_HANDLER);
+        let mut call = Self {
+            method,
+            fingerprint: 0,
+            body,
+            form: Encoding::Named,
+            hops: 0,
+            sink: None,
+            deadline: None,
+            when_full: WhenFull::Reject,
+            origin: Origin::Service,
+            checks_arguments: false,
+            is_idempotent: false,
+            extras: None,
+        };
+        call.set_kind(kind);
+        call
+    }
+
+    /// Like [`new`](Self::new), for a call that only runs its handler.
+    pub(crate) fn plain(method: MethodId, arguments: Bytes) -> Self {
+        Self::new(CallKind::Plain, method, arguments)
+    }
+
+    /// Like [`new`](Self::new), for a kind that has neither a handler nor a body.
+    pub(crate) fn bare(kind: CallKind) -> Self {
+        Self::new(kind, NO_HANDLER, Bytes::new())
+    }
+
+    pub(crate) fn with_origin(mut self, origin: Origin) -> Self {
+        self.origin = origin;
+        self
+    }
+
+    pub(crate) fn with_sink(mut self, sink: Option<Box<dyn ReplySink>>) -> Self {
+        self.sink = sink;
+        self
+    }
+
+    /// Returns the plain call that a gate passes to the handler, once it has admitted this one.
+    pub(crate) fn for_handler(&self, sink: Option<Box<dyn ReplySink>>) -> Self {
+        let call = Self::plain(self.method, self.body.clone());
+        call.with_origin(self.origin.clone()).with_sink(sink)
+    }
+}
+
+impl InboundCall {
+    #[inline]
+    pub(crate) fn kind(&self) -> &CallKind {
+        match &self.extras {
+            Some(extras) => &extras.kind,
+            None => &CallKind::Plain,
+        }
+    }
+
+    /// Gives a plain call its kind. Only a call that is not plain needs an allocation for it.
+    pub(crate) fn set_kind(&mut self, kind: CallKind) {
+        debug_assert_eq!(*self.kind(), CallKind::Plain);
+        if kind != CallKind::Plain {
+            self.extras.get_or_insert_default().kind = kind;
+        }
+    }
+
     pub(crate) fn context(&self) -> Option<MessageContext> {
         self.extras.as_ref()?.context.clone()
     }
@@ -188,97 +243,20 @@ impl InboundCall {
         self.origin.is_peer()
     }
 
-    #[cfg(feature = "persistence")]
-    pub(crate) fn with_origin(mut self, origin: Origin) -> Self {
-        self.origin = origin;
-        self
-    }
-
     /// Returns the context for the decoded message. See [`Origin::attach`].
     pub(crate) fn context_with_origin(&self, checks_caller: bool) -> Option<MessageContext> {
         self.origin.clone().attach(self.context(), checks_caller)
     }
 
-    /// Returns the method of the call inside, if this is the envelope of an idempotency key or of a
-    /// transaction.
-    pub(crate) fn keyed_method(&self) -> Option<MethodId> {
-        let (tag, rest) = self.body.split_first()?;
-        let has_call = matches!(*tag, KEYED | TRANSACTION);
-        let method = rest
-            .first_chunk()
-            .filter(|_| self.is_envelope() && has_call)?;
-        Some(MethodId(u32::from_be_bytes(*method)))
-    }
-
-    #[cfg(any(feature = "cluster", feature = "persistence"))]
-    pub(crate) fn is_subscription(&self) -> bool {
-        self.method == SUBSCRIBE
-    }
-
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
-    pub(crate) fn is_from_subscriber(&self) -> bool {
-        self.form == Encoding::Named && self.fingerprint == SUBSCRIBER_FINGERPRINT
-    }
-
-    pub(crate) fn is_envelope(&self) -> bool {
-        self.method == ENVELOPE
-    }
-
-    #[cfg(feature = "persistence")]
-    pub(crate) fn is_wake(&self) -> bool {
-        self.is_envelope() && self.body.first() == Some(&WAKE)
-    }
-
-    #[cfg(feature = "persistence")]
-    pub(crate) fn is_task_report(&self) -> bool {
-        self.is_envelope() && self.body.first() == Some(&TASK)
-    }
-
-    pub(crate) fn is_due(&self) -> bool {
-        self.is_envelope() && self.body.first() == Some(&DUE)
-    }
-
-    pub(crate) fn is_transaction(&self) -> bool {
-        self.is_envelope() && self.body.first() == Some(&TRANSACTION)
-    }
-
-    /// Returns the call as a tell without a context, or the call inside the envelope of an
-    /// idempotency key or a transaction. Returns `None` for any other.
+    /// Returns the call as a plain tell without a context, or `None` if it has no arguments.
     pub(in crate::actor) fn copy_of_arguments(&self) -> Option<Self> {
-        let mut copy = Self {
-            method: self.method,
-            fingerprint: self.fingerprint,
-            body: self.body.clone(),
-            form: self.form,
-            hops: 0,
-            sink: None,
-            deadline: None,
-            when_full: WhenFull::Reject,
-            origin: Origin::Unknown,
-            checks_arguments: false,
-            extras: None,
-        };
-        if self.is_envelope() {
-            copy.method = self.keyed_method()?;
-            copy.body = self.body.slice_ref(self.arguments()?);
+        if !self.kind().has_arguments() {
+            return None;
         }
+        let mut copy = Self::plain(self.method, self.body.clone());
+        copy.fingerprint = self.fingerprint;
+        copy.form = self.form;
         Some(copy)
-    }
-
-    /// Returns the end of the body that holds a handler's arguments, or `None` for an envelope without a call.
-    pub(crate) fn arguments(&self) -> Option<&[u8]> {
-        if !self.is_envelope() {
-            return Some(&self.body);
-        }
-        self.keyed_method()?;
-        // After the tag and the method come the lengths of the key and of a transaction's plan,
-        // then those two, and then the arguments.
-        let mut rest = self.body.get(1 + size_of::<u32>()..)?;
-        let mut skipped = usize::from(rest.try_get_u16().ok()?);
-        if self.is_transaction() {
-            skipped = skipped.checked_add(rest.try_get_u32().ok()?.try_into().ok()?)?;
-        }
-        rest.get(skipped..)
     }
 
     #[cfg_attr(not(feature = "persistence"), allow(dead_code))]

@@ -41,14 +41,15 @@ use super::proto::{Request, Response};
 use super::service::Service;
 use super::task::Runner;
 use super::transaction::Transactions;
-use crate::actor::{AskFault, ReplySink, SendFault, StoreError};
+use crate::actor::call::kind::CallKind;
+use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StoreError};
 use crate::base::join::join_all;
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
 use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle};
 use crate::persistence::data::StoredKind;
 use crate::persistence::entity::transaction::{Part, Resolution};
-use crate::persistence::format::{Envelope, is_internal_kind};
+use crate::persistence::format::is_internal_kind;
 use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
 use crate::persistence::key_sweep::KeySweep;
 use crate::persistence::store::{EntityId, Write};
@@ -405,7 +406,7 @@ fn wake(service: &Service, kind: &str, key: &[u8], sink: Option<Box<dyn ReplySin
         }
         return;
     }
-    let call = Envelope::Wake { now: now(service) }.into_call(sink);
+    let call = InboundCall::bare(CallKind::Wake { now: now(service) }).with_sink(sink);
     service.call(service.coordinator().me, KindId::of(kind), key, call);
 }
 

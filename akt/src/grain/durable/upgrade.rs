@@ -12,6 +12,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
+use crate::actor::InboundCall;
+use crate::actor::call::kind::{CallKind, NO_HANDLER};
 use crate::base::limits::{STORE_TIMEOUT, UPGRADE_BATCH_TIME};
 use crate::base::text::Sanitized;
 use crate::base::time;
@@ -22,7 +24,6 @@ use crate::persistence::data::dropped::{Activations, StoredFields, dropped_field
 use crate::persistence::data::schema::RunningSchema;
 use crate::persistence::data::schema::removal::DeclaredFields;
 use crate::persistence::data::{DataError, KindTypes, StoredEntity, StoredKind};
-use crate::persistence::format::Envelope;
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::{EntityId, ListedEntity};
 use crate::wire::KindId;
@@ -289,7 +290,7 @@ impl<'a> Pass<'a> {
         let kind = KindId::of(self.kind.types.name());
         let save = self
             .service
-            .ask_encoded(kind, entity.key(), Envelope::Save.into_call(None));
+            .ask_encoded(kind, entity.key(), InboundCall::bare(CallKind::Save));
         let saved = time::within(STORE_TIMEOUT, save).await;
         let saved =
             saved.ok_or_else(|| DataError::Invalid("it did not reply in time".to_owned()))?;
@@ -361,7 +362,7 @@ impl Activations for Service {
         let ask = async move {
             let is_active = is_active_anywhere(self, kind, entity.key.clone()).await;
             if matches!(is_active, Ok(true)) {
-                let call = Envelope::EraseDropped { from }.into_call(None);
+                let call = InboundCall::new(CallKind::EraseDropped, NO_HANDLER, from);
                 drop(self.ask_encoded(kind, &entity.key, call).await);
             }
             is_active.unwrap_or(true)

@@ -20,7 +20,7 @@ use super::proto::{
 use super::session::Sessions;
 use super::target::Via;
 use super::{Payload, Target};
-use crate::actor::remoting::transport::SUBSCRIBE;
+use crate::actor::call::kind::{CallKind, NO_HANDLER};
 use crate::actor::{AskFault, Caller};
 use crate::base::time;
 use crate::dispatch::task;
@@ -110,7 +110,8 @@ impl Registration {
         };
         let registration = Self { links, id, inbox };
 
-        let reply = target.ask(SUBSCRIBE, cbor::encode(&request).into()).await?;
+        let body = cbor::encode(&request).into();
+        let reply = target.ask(CallKind::Subscribe, NO_HANDLER, body).await?;
         let session = cbor::decode(&reply).map_err(|reason| AskFault::Decode(reason.into()))?;
         let ended = registration.links.start(&target.system, &via, session);
         let is_open = tokio::select! {

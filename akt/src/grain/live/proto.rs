@@ -49,7 +49,7 @@ pub(super) struct Subscribe {
 
 impl Subscribe {
     pub(super) fn of(call: &InboundCall) -> Option<Self> {
-        if !call.is_subscription() || call.body.len() > SUBSCRIBE_BYTES {
+        if !call.kind().is_subscription() || call.body.len() > SUBSCRIBE_BYTES {
             return None;
         }
         cbor::decode(&call.body).ok()
@@ -64,7 +64,7 @@ pub(in crate::grain) fn subscribed_method(call: &InboundCall) -> Option<String> 
 /// Returns `true` if `call` renews a subscription, or is the read of a view, which follows one.
 #[cfg(feature = "persistence")]
 pub(in crate::grain) fn is_from_earlier_subscriber(call: &InboundCall) -> bool {
-    call.is_from_subscriber() && Subscribe::of(call).is_none_or(|request| request.is_renewal)
+    call.kind().is_from_subscriber() && Subscribe::of(call).is_none_or(|request| request.is_renewal)
 }
 
 /// Returns the method of a subscription to the broadcasts with this name.
@@ -150,8 +150,7 @@ impl Request for Refresh {
 #[cfg(feature = "persistence")]
 mod tests {
     use super::*;
-    use crate::actor::remoting::transport::SUBSCRIBE;
-    use crate::wire::{KindId, MethodId};
+    use crate::wire::KindId;
 
     #[derive(Serialize, Deserialize)]
     struct Messages {
@@ -208,7 +207,6 @@ mod tests {
     /// `AKT_GOLDEN=write` creates the file if it is missing.
     #[test]
     fn messages_match_the_golden_file() {
-        assert_eq!(SUBSCRIBE, MethodId::of("akt.live.subscribe"));
         assert_eq!(PollSession::NAME, "akt.live.poll");
         assert_eq!(Unsubscribe::NAME, "akt.live.unsubscribe");
         assert_eq!(Refresh::NAME, "akt.live.refresh");

@@ -12,6 +12,7 @@ use futures_util::{FutureExt, Stream, StreamExt};
 
 use super::link::Registration;
 use super::{Notice, Target, pacing};
+use crate::actor::call::kind::CallKind;
 use crate::actor::{AskFault, SendFault};
 use crate::base::backoff::{Backoff, Delays};
 use crate::base::identity::LocalHash;
@@ -243,7 +244,11 @@ impl Reader {
         }
         let mut retries = Retries::new(&self.target, Contact::Repeated);
         loop {
-            let reply = self.target.ask(self.method, self.arguments.clone()).await;
+            let arguments = self.arguments.clone();
+            let reply = self
+                .target
+                .ask(CallKind::ViewRead, self.method, arguments)
+                .await;
             let delay = match reply {
                 Ok(reply) => return Ok(reply),
                 // The hook may have seen uncommitted state. Its refusal of a subscription is final.

@@ -6,12 +6,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
+use crate::actor::call::kind::CallKind;
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::address::Address;
-use crate::actor::remoting::loopback::Loopback;
-use crate::actor::remoting::transport::SUBSCRIBER_FINGERPRINT;
-use crate::actor::{ActorRef, AskFault, Protocol, ReplySink, SendFault};
+use crate::actor::{ActorRef, AskFault, InboundCall, Protocol, ReplySink, SendFault};
 use crate::base::time;
 use crate::dispatch::Home;
 use crate::grain::client::{Gateway, Members};
@@ -19,7 +18,7 @@ use crate::grain::route::no_service;
 use crate::grain::service::Service;
 use crate::remote::{NodeId, Remote};
 use crate::system::ActorSystem;
-use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, MethodId, ReadBack};
+use crate::wire::{AlignedBuffer, EncodeError, KindId, MethodId, ReadBack};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -72,21 +71,22 @@ impl Target {
         Self { origin, ..self }
     }
 
-    pub(super) async fn ask(&self, method: MethodId, body: Bytes) -> Result<Bytes, AskFault> {
-        let reply = self.send(method, body)?;
+    pub(super) async fn ask(
+        &self,
+        kind: CallKind,
+        method: MethodId,
+        body: Bytes,
+    ) -> Result<Bytes, AskFault> {
+        let reply = self.send(InboundCall::new(kind, method, body))?;
         let reply = time::within(CALL_TIMEOUT, reply)
             .await
             .ok_or(AskFault::Timeout)?;
         reply.unwrap_or(Err(AskFault::NoReply))
     }
 
-    fn send(&self, method: MethodId, body: Bytes) -> Result<oneshot::Receiver<Outcome>, SendFault> {
+    fn send(&self, mut call: InboundCall) -> Result<oneshot::Receiver<Outcome>, SendFault> {
         let via = Via::of(&self.system)?;
         let (sender, reply) = oneshot::channel();
-        let mut call = Loopback::new(Encoding::Named).into_call();
-        call.method = method;
-        call.fingerprint = SUBSCRIBER_FINGERPRINT;
-        call.body = body;
         let read_back = if matches!(self.origin, Origin::Route(_)) {
             ReadBack::WrittenFields
         } else {

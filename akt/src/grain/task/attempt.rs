@@ -18,9 +18,10 @@ use super::silence::Liveness;
 use super::slots::Slot;
 use super::stalled::{PatientClaim, Recovery, Role};
 use super::{Outcome, Unfinished};
+use crate::actor::call::kind::{CallKind, NO_HANDLER};
 use crate::actor::call::origin::Origin;
 use crate::actor::meter::Measure;
-use crate::actor::{AskFault, StoreError};
+use crate::actor::{AskFault, InboundCall, StoreError};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
     DURABLE_RECORD_BYTES, TASK_CHECK_INTERVAL, TASK_CLAIM_PATIENCE, TASK_COMMIT_TIMEOUT,
@@ -30,7 +31,7 @@ use crate::base::panic::discard;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::service::Service;
-use crate::persistence::format::{self, Envelope, payload};
+use crate::persistence::format::{self, payload};
 use crate::persistence::journal::Journal;
 use crate::persistence::store::EntityId;
 use crate::persistence::stored_call::StoredCall;
@@ -121,7 +122,7 @@ pub(super) async fn send_report(
     report: Bytes,
     timeout: Duration,
 ) -> Result<Bytes, AskFault> {
-    let mut call = Envelope::Task(report).into_call(None);
+    let mut call = InboundCall::new(CallKind::TaskReport, NO_HANDLER, report);
     // A report that was given up must not be handled after a later one.
     call.deadline = Some(time::later(time::now(), timeout));
     let asked = service.ask_encoded(KindId::of(&entity.kind), &entity.key, call);

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::{Arc, Weak};
 
+use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::{Either, select};
 use parking_lot::Mutex;
@@ -18,7 +19,9 @@ use super::proto::{
     Response, Role, Vote,
 };
 use super::renamed::FormerHolders;
+use crate::actor::call::kind::{CallKind, TransactionPart};
 use crate::actor::meter::Measure;
+use crate::actor::remoting::transport::OnDone;
 use crate::actor::{AskFault, InboundCall, SendFault, StoreError, StoreErrorKind};
 use crate::base::limits::{
     TRANSACTION_CALLS, TRANSACTION_DECISION_WAIT, TRANSACTION_LOCK_WAIT, TRANSACTION_PRELOAD_AFTER,
@@ -28,7 +31,6 @@ use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::grain::service::Service;
 use crate::persistence::entity::transaction::{LocalPart, Part, Resolution, aborted, conflict};
-use crate::persistence::format::{Envelope, OnDone, TransactionCall};
 use crate::remote::{cbor, encode_fault};
 use crate::wire::MethodId;
 
@@ -63,8 +65,7 @@ fn silent() -> AskFault {
 }
 
 /// Returns a call that is made in the name of the transaction's caller.
-fn on_behalf(part: &Part, envelope: Envelope, deadline: Instant) -> InboundCall {
-    let mut call = envelope.into_call(None);
+fn on_behalf(part: &Part, mut call: InboundCall, deadline: Instant) -> InboundCall {
     call.deadline = Some(deadline);
     call.origin = part.request.origin.clone();
     if let Some(context) = &part.request.context {
@@ -75,8 +76,8 @@ fn on_behalf(part: &Part, envelope: Envelope, deadline: Instant) -> InboundCall 
 
 /// Activates the grain of `call`. If that fails, so does the call.
 fn preload(service: &Service, part: &Part, call: &GrainCall, deadline: Instant) {
-    let method = MethodId(call.method);
-    let mut load = on_behalf(part, Envelope::Load { method }, deadline);
+    let load = InboundCall::new(CallKind::Preload, MethodId(call.method), Bytes::new());
+    let mut load = on_behalf(part, load, deadline);
     load.sink = Some(Box::new(OnDone(|| ())));
     service.call(service.coordinator().me, call.kind, &call.key, load);
 }
@@ -257,15 +258,14 @@ impl Transactions {
             coordinator,
             ballot,
         };
-        let envelope = Envelope::Transaction(TransactionCall {
-            method: MethodId(call.method),
+        let kind = CallKind::Transaction(Box::new(TransactionPart {
             key: None,
             plan: cbor::encode(&role).into(),
-            body: call.body.clone(),
-        });
-        let envelope = on_behalf(part, envelope, deadline);
+        }));
+        let voting = InboundCall::new(kind, MethodId(call.method), call.body.clone());
+        let voting = on_behalf(part, voting, deadline);
         // The grain replies only when its part has ended, so a reply before the vote is a failure.
-        let ended = pin!(service.ask_encoded(call.kind, &call.key, envelope));
+        let ended = pin!(service.ask_encoded(call.kind, &call.key, voting));
         let silence = pin!(self.liveness.silence(&service.coordinator().cluster, owner));
         match select(received, select(ended, silence)).await {
             Either::Left((ballot, _)) => ballot.map_err(|_| AskFault::NoReply),

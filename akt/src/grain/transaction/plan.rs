@@ -9,6 +9,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::TransactionError;
 use super::calls::{Calls, ReadError, Reader};
 use super::proto::{GrainCall, Identity, Outcome, Response, Role, StoredDigest};
+use crate::actor::call::kind::{CallKind, TransactionPart};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
@@ -16,7 +17,6 @@ use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{ActorPath, ActorRef, AskFault, InboundCall, SendFault, WireProtocol};
 use crate::base::limits::TRANSACTION_CALLS;
 use crate::persistence::digest::Digest;
-use crate::persistence::format::{Envelope, TransactionCall};
 use crate::persistence::renamed_keys;
 #[cfg(feature = "saga")]
 use crate::persistence::store::{EntityId, RecordId};
@@ -31,10 +31,10 @@ const SEALED: &str =
 pub(super) trait Target: Send + Sync {
     fn path(&self) -> ActorPath;
 
-    /// Delivers an envelope, and waits for capacity if necessary.
+    /// Delivers a call, and waits for capacity if necessary.
     fn send(
         &self,
-        envelope: InboundCall,
+        call: InboundCall,
         budget: Option<TimeBudget>,
     ) -> BoxFuture<'_, Result<(), SendFault>>;
 }
@@ -46,11 +46,11 @@ impl<P: WireProtocol + Send> Target for ActorRef<P> {
 
     fn send(
         &self,
-        envelope: InboundCall,
+        call: InboundCall,
         budget: Option<TimeBudget>,
     ) -> BoxFuture<'_, Result<(), SendFault>> {
         Box::pin(async move {
-            let message = P::from_inbound(Box::new(envelope));
+            let message = P::from_inbound(Box::new(call));
             let sent = match TimeBudget::scope(budget, || self.deliver(message)) {
                 Err(unsent) if unsent.fault.is_full() => {
                     Box::pin(self.deliver_waiting(unsent.message)).await
@@ -213,14 +213,10 @@ pub(crate) struct Begin {
 }
 
 impl Begin {
-    pub(crate) fn envelope(&self, key: Option<Bytes>) -> InboundCall {
-        let envelope = Envelope::Transaction(TransactionCall {
-            method: MethodId(self.first.method),
-            key,
-            plan: cbor::encode(&self.role).into(),
-            body: self.first.body.clone(),
-        });
-        envelope.into_call(None)
+    pub(crate) fn call(&self, key: Option<Bytes>) -> InboundCall {
+        let plan = cbor::encode(&self.role).into();
+        let kind = CallKind::Transaction(Box::new(TransactionPart { key, plan }));
+        InboundCall::new(kind, MethodId(self.first.method), self.first.body.clone())
     }
 
     /// Returns the grain that keeps the idempotency key.
@@ -252,8 +248,8 @@ impl Begin {
         key_record: &std::sync::OnceLock<RecordId>,
     ) -> Result<Result<Bytes, AskFault>, AskFault> {
         let GrainCall { kind, .. } = self.first;
-        let envelope = self.envelope(Some(key));
-        let mut stored = grains.ask_encoded(kind, &self.first.key, envelope).await?;
+        let call = self.call(Some(key));
+        let mut stored = grains.ask_encoded(kind, &self.first.key, call).await?;
         let response = crate::persistence::format::payload(&stored).and_then(Response::decode);
         let mut response = response.map_err(AskFault::reply_not_sent)?;
         if let Some(record) = response.key_record.take() {

@@ -134,16 +134,16 @@ impl<T, E> Transaction<T, E> {
         let (Some(begin), Some(coordinator)) = (encoded.begin(), encoded.coordinator()) else {
             return encoded.read_empty();
         };
-        let mut envelope = begin.envelope(self.key).with_origin(Origin::current());
-        let reply = encoded_reply(&mut envelope);
+        let mut call = begin.call(self.key).with_origin(Origin::current());
+        let reply = encoded_reply(&mut call);
         let timeout = self
             .timeout
             .or(current::is_inside().then_some(REMOTE_ASK_TIMEOUT));
         let deadline = timeout.map(|limit| time::later(time::now(), limit));
-        envelope.deadline = deadline;
+        call.deadline = deadline;
         let asked = async {
             coordinator
-                .send(envelope, deadline.map(TimeBudget::until))
+                .send(call, deadline.map(TimeBudget::until))
                 .await?;
             reply.await
         };

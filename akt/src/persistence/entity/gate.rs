@@ -75,15 +75,13 @@ impl Gate for Entity {
         match until {
             Until::Unlocked => self.core().poll_unlocked(),
             Until::Flushed => self.core().poll_flushed(),
-            Until::Known(envelope) => is_known(self, envelope),
+            Until::Known(call) => is_known(self, call),
             Until::Verified if must_verify_message(self) => {
                 self.core().verify_after(self.contests());
                 false
             }
             Until::Verified => true,
-            Until::Chained(envelope) => {
-                !must_verify_message(self) && calls::poll_chain(self, envelope)
-            }
+            Until::Chained(call) => !must_verify_message(self) && calls::poll_chain(self, call),
         }
     }
 
@@ -100,21 +98,21 @@ impl Gate for Entity {
         }
     }
 
-    fn look_up(&self, for_each_envelope: &mut dyn FnMut(Visit<'_>)) {
-        for_each_envelope(&|envelope| calls::want_key(self, envelope));
+    fn look_up(&self, for_each_call: &mut dyn FnMut(Visit<'_>)) {
+        for_each_call(&|call| calls::want_key(self, call));
         start_lookup(self);
     }
 
-    fn peek(&self, envelope: &InboundCall) -> Option<InboundCall> {
-        calls::peek(self, envelope)
+    fn peek(&self, call: &InboundCall) -> Option<InboundCall> {
+        calls::peek(self, call)
     }
 
-    fn saves_state(&self, envelope: &InboundCall) -> bool {
-        calls::saves_state(self, envelope)
+    fn saves_state(&self, call: &InboundCall) -> bool {
+        calls::saves_state(self, call)
     }
 
-    fn open(&self, envelope: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool) {
-        calls::open(self, envelope, decode);
+    fn open(&self, call: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool) {
+        calls::open(self, call, decode);
     }
 
     fn stash(&self, call: InboundCall) -> InboundCall {
@@ -241,7 +239,7 @@ impl OutputGate for Entity {
 
     fn open_reply(&self) -> Option<HeldReply> {
         let mut core = self.core();
-        if core.is_from_envelope() {
+        if core.has_opened_call() {
             return None;
         }
         let claim = core.claim_outcome(self.options);

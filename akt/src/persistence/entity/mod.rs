@@ -6,7 +6,7 @@
 //! | [`lock`] | Guards that state machine, and carries out its effects |
 //! | [`fields`] | Encodes, restores and indexes the stored fields. It runs user code, and cannot see the state machine |
 //! | [`driver`], [`transaction`] | Call the store, and report the results |
-//! | [`gate`], [`calls`], [`handler`] | Pass on the inputs of the cell, of envelopes and of handlers |
+//! | [`gate`], [`calls`], [`handler`] | Pass on the inputs of the cell, of serialized calls and of handlers |
 //!
 //! # Why a stale owner cannot commit
 //!

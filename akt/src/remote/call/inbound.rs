@@ -18,12 +18,15 @@ use crate::remote::authorize::Permissions;
 use crate::remote::call::caller::Caller;
 use crate::remote::call::control::GRAIN_SERVICE;
 use crate::remote::call::error_code::{fault_frame, fault_of};
+use crate::remote::call::kind;
 use crate::remote::call::recent_grain::RecentGrain;
 use crate::remote::compat::method_map::form_of;
 use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::{Core, UNKNOWN_METHOD};
 use crate::remote::peer::{Peer, Waiting};
-use crate::remote::proto::frame::{FROM_SERVICE, Frame, Header, Kind, NODE_SERVICE, frame};
+use crate::remote::proto::frame::{
+    FROM_SERVICE, Frame, HAS_KIND, Header, Kind, NODE_SERVICE, frame,
+};
 use crate::remote::proto::protocols;
 use crate::remote::proto::protocols::Found;
 use crate::remote::refs::grain::STOP;
@@ -154,15 +157,22 @@ impl Inbound {
             method: MethodId(header.method),
             fingerprint: header.fingerprint,
             body: frame.into_body(),
-            form: form_of(header.code & !FROM_SERVICE),
+            form: form_of(header.code & !(FROM_SERVICE | HAS_KIND)),
             hops: header.hops,
             sink: self.caller.sink(header.correlation, key),
             deadline: has_timeout.then(|| now() + Duration::from_millis(header.timeout_ms.into())),
             when_full: WhenFull::Report,
             origin: self.origin(&header),
             checks_arguments: false,
+            is_idempotent: false,
             extras: None,
         };
+        if header.code & HAS_KIND != 0
+            && let Err(fault) = self.read_kind(&mut call)
+        {
+            self.undelivered(call, fault);
+            return Ok(());
+        }
         if let Some(context) = context {
             let Some(admitted) = self.apply_context(&context, &header, call)? else {
                 return Ok(());
@@ -189,6 +199,20 @@ impl Inbound {
             call.when_full = WhenFull::Accept;
             self.peer.charge(&mut call, key, 0);
         }
+    }
+
+    /// Moves a call's kind out of its body. Fails if the kind is malformed, or if the peer may not send it.
+    #[inline(never)]
+    fn read_kind(&self, call: &mut InboundCall) -> Result<(), AskFault> {
+        let kind = kind::decode(&mut call.body, call.method, call.form)
+            .map_err(|malformed| AskFault::Decode(malformed.to_string().into()))?;
+        if kind.is_only_for_members() && self.caller.permissions != Permissions::MEMBER {
+            tracing::debug!(peer = %self.from, "call refused: only a member may send its kind");
+            self.core.stats.denied();
+            return Err(SendFault::Unauthorized.into());
+        }
+        call.set_kind(kind);
+        Ok(())
     }
 
     /// Returns the origin of a call that names no caller.
@@ -219,7 +243,7 @@ impl Inbound {
         }
         // A transaction passes its context on to other calls.
         if let Some(client) = body.client
-            && !call.is_transaction()
+            && !call.kind().is_transaction()
         {
             self.caller
                 .add_requester(header.correlation, client, &mut call);
@@ -338,7 +362,7 @@ impl Inbound {
         self.core.system().note_dead_letter(letter);
     }
 
-    fn undelivered(&self, call: InboundCall, fault: SendFault) {
+    fn undelivered(&self, call: InboundCall, fault: impl Into<AskFault>) {
         if call.sink.is_some() {
             call.refuse(fault.into());
         } else {

@@ -11,6 +11,7 @@ pub(super) mod epochs;
 pub(super) mod error_code;
 pub(super) mod failover;
 pub(super) mod inbound;
+pub(super) mod kind;
 pub(super) mod outbound;
 pub(super) mod policy;
 pub(super) mod recent_grain;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::actor::WhenFull;
+use crate::actor::call::kind::CallKind;
 use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current;
@@ -20,12 +21,13 @@ use crate::actor::{
 use crate::base::{limits, time};
 use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::failover::{Failover, Reroute};
+use crate::remote::call::kind;
 use crate::remote::call::retry::RetryOnce;
 use crate::remote::call::throttle::CallClass;
 use crate::remote::compat::method_map::{MethodMap, form_code};
 use crate::remote::node_id::is_client;
 use crate::remote::peer::{Peer, Waiting};
-use crate::remote::proto::frame::{FROM_SERVICE, HEADER_BYTES, Header, Kind, grain_lane};
+use crate::remote::proto::frame::{FROM_SERVICE, HAS_KIND, HEADER_BYTES, Header, Kind, grain_lane};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, Method, MethodId};
 
 /// The shortest timeout that a header can encode.
@@ -115,7 +117,6 @@ struct OutboundCall<'a> {
     context: Option<MessageContext>,
     origin: Origin,
     lane_key: u64,
-    /// The handler, which for an envelope is the one inside.
     handler: MethodId,
     reroute: Option<&'a Arc<dyn Reroute>>,
 }
@@ -143,11 +144,13 @@ impl<'a> OutboundCall<'a> {
         }
     }
 
+    /// `flags` are set in the header's code.
     fn write(
         &mut self,
         method: MethodId,
         fingerprint: u32,
         form: Encoding,
+        flags: u32,
         encode: Encode<'_>,
     ) -> Result<(), SendFault> {
         match self.peer.admit() {
@@ -192,7 +195,7 @@ impl<'a> OutboundCall<'a> {
             method: method.0,
             fingerprint,
             timeout_ms,
-            code: form_code(form) | if is_from_service { FROM_SERVICE } else { 0 },
+            code: form_code(form) | flags | if is_from_service { FROM_SERVICE } else { 0 },
             ..self.target.header()
         };
         let limit = self.peer.message_limit();
@@ -233,7 +236,7 @@ impl Outbound for OutboundCall<'_> {
             // The peer's announcements say nothing about its version of a private handler.
             (method.id, Encoding::Named)
         };
-        self.write(id, fingerprint, form, encode)
+        self.write(id, fingerprint, form, 0, encode)
     }
 
     fn commit(&mut self, pending: Option<Box<dyn PendingReply>>) {
@@ -318,7 +321,7 @@ pub(crate) fn send<P: WireProtocol>(
             Err(local_only(P::from_inbound(call)))
         }
         // A call with an idempotency key is already serialized.
-        Ok(call) => match forward(peer, target, *call, reroute) {
+        Ok(call) => match send_serialized(peer, target, method_map, *call, reroute) {
             Ok(()) => Ok(()),
             Err((fault, call)) => Err(Unsent {
                 fault,
@@ -346,10 +349,12 @@ pub(crate) fn send_erased(
             message.set_inbound(call);
             return Err(SendFault::LocalOnly);
         }
-        return forward(peer, target, *call, reroute).map_err(|(fault, call)| {
-            message.set_inbound(Box::new(call));
-            fault
-        });
+        return send_serialized(peer, target, method_map, *call, reroute).map_err(
+            |(fault, call)| {
+                message.set_inbound(Box::new(call));
+                fault
+            },
+        );
     }
     let mut outbound = OutboundCall::new(peer, target, method_map);
     outbound.reroute = reroute;
@@ -363,12 +368,24 @@ pub(crate) fn send_erased(
 pub(crate) fn forward(
     peer: &Arc<Peer>,
     target: Target<'_>,
+    call: InboundCall,
+    reroute: Option<&Arc<dyn Reroute>>,
+) -> Result<(), (SendFault, InboundCall)> {
+    send_serialized(peer, target, &MethodMap::ALIKE, call, reroute)
+}
+
+/// Like [`forward`], for a peer that may know the handler by another ID.
+fn send_serialized(
+    peer: &Arc<Peer>,
+    target: Target<'_>,
+    method_map: &MethodMap,
     mut call: InboundCall,
     reroute: Option<&Arc<dyn Reroute>>,
 ) -> Result<(), (SendFault, InboundCall)> {
-    let mut outbound = OutboundCall::new(peer, target, &MethodMap::ALIKE);
+    let mut outbound = OutboundCall::new(peer, target, method_map);
     outbound.reroute = reroute;
-    outbound.handler = call.keyed_method().unwrap_or(call.method);
+    outbound.handler = call.method;
+    outbound.repeats = call.is_idempotent;
     outbound.may_overflow = call.when_full != WhenFull::Reject;
     outbound.context = call.context().or(outbound.context.take());
     outbound.origin = call.origin.clone();
@@ -380,15 +397,21 @@ pub(crate) fn forward(
         }
         outbound.timeout = outbound.timeout.min(left);
     }
-    let body = call.body.clone();
-    let method = call.method;
-    let fingerprint = call.fingerprint;
-    let form = call.form;
-    let written = outbound.write(method, fingerprint, form, &mut |buffer, _| {
-        buffer.align();
-        buffer.extend_from_slice(&body);
-        Ok(())
-    });
+    let (method, _) = method_map.of(call.method);
+    let is_plain = matches!(call.kind(), CallKind::Plain);
+    let flags = if is_plain { 0 } else { HAS_KIND };
+    let written = outbound.write(
+        method,
+        call.fingerprint,
+        call.form,
+        flags,
+        &mut |buffer, _| {
+            buffer.align();
+            kind::encode(call.kind(), buffer);
+            buffer.extend_from_slice(&call.body);
+            Ok(())
+        },
+    );
     match written {
         Ok(()) => {
             let relay = call.sink.take().map(|sink| -> Box<dyn PendingReply> {
@@ -450,9 +473,13 @@ mod tests {
             incarnation: 1,
         };
         let mut call = OutboundCall::new(&peer, target, &MethodMap::ALIKE);
-        call.write(MethodId::of("say"), 0, Encoding::Archived, &mut |_, _| {
-            Ok(())
-        })
+        call.write(
+            MethodId::of("say"),
+            0,
+            Encoding::Archived,
+            0,
+            &mut |_, _| Ok(()),
+        )
         .expect("it is open");
         peer.close(&Why::from("a test"));
         call.commit(None);

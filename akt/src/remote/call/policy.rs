@@ -56,7 +56,7 @@ impl Core {
             }
             return !lacks_policy;
         };
-        let method = call.keyed_method().unwrap_or(call.method);
+        let method = call.method;
         // This stays `false` if user code panics.
         let mut is_permitted = false;
         contain(|| {

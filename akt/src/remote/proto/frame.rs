@@ -23,6 +23,8 @@ pub(crate) const HEADER_BYTES: usize = 48;
 
 /// Set in the code of a call that the service has made. It counts only if the sender is a member.
 pub(crate) const FROM_SERVICE: u32 = 1 << 31;
+/// Set in the code of a call that is not plain. Its body then starts with its kind.
+pub(crate) const HAS_KIND: u32 = 1 << 30;
 /// The alignment to which keys and bodies are padded.
 pub(crate) const FRAME_ALIGN: usize = 16;
 /// The offset of the correlation ID in a header.

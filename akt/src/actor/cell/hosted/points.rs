@@ -82,7 +82,7 @@ impl Turn<'_> {
         origin: Origin,
     ) -> Option<Box<InboundCall>> {
         #[cfg(feature = "cluster")]
-        if call.is_subscription() {
+        if call.kind().is_subscription() {
             self.subscribe(*call, origin);
             return None;
         }
@@ -100,15 +100,15 @@ impl Turn<'_> {
         }
     }
 
-    /// Returns the handler options of an envelope, which must not be decoded like other calls.
+    /// Returns the handler options of a call for the gate, which must not be decoded before its step.
     #[inline]
-    pub(in crate::actor::cell) fn options_in_envelope(
+    pub(in crate::actor::cell) fn intercept_options(
         &mut self,
         call: &InboundCall,
     ) -> Option<HandlerOptions> {
         #[cfg(feature = "persistence")]
-        if self.vtable().is_durable() && call.is_envelope() {
-            return Some(self.envelope_options(call));
+        if self.vtable().is_durable() && call.kind().needs_gate() {
+            return Some(self.options_before_gate(call));
         }
         None
     }
@@ -138,7 +138,7 @@ impl Turn<'_> {
         Some(kept)
     }
 
-    /// Offers an envelope to the `#[on(call)]` hook, and returns any other call.
+    /// Offers a call for the gate to the `#[on(call)]` hook, and returns any other call.
     #[inline]
     pub(in crate::actor::cell) fn intercept_authorization(
         &mut self,
@@ -146,8 +146,8 @@ impl Turn<'_> {
         call: Box<InboundCall>,
     ) -> ControlFlow<Authorization, Box<InboundCall>> {
         #[cfg(feature = "persistence")]
-        if call.is_envelope() && self.vtable().is_durable() {
-            return ControlFlow::Break(self.authorize_envelope(message, call));
+        if call.kind().needs_gate() && self.vtable().is_durable() {
+            return ControlFlow::Break(self.authorize_before_gate(message, call));
         }
         ControlFlow::Continue(call)
     }

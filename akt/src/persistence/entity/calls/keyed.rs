@@ -14,13 +14,15 @@ use crate::persistence::digest::Digest;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key, used_by_another_caller};
 use crate::persistence::format::{SAGA_KEY_PREFIX, rejected};
-use crate::persistence::key_alias;
 use crate::persistence::key_scope::KeyScope;
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
+/// Runs `call` unless its key was handled. If there is a digest of the `request`, it is compared in place of
+/// the arguments.
 pub(super) fn admit_keyed(
     entity: &Entity,
     key: Option<Key>,
+    request: Option<Digest>,
     mut call: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
@@ -29,7 +31,6 @@ pub(super) fn admit_keyed(
         decode(call);
         return;
     };
-    let request = key_alias::request_digest(&key.text, &call.body);
     let cx = entity.context();
     let earlier = entity.core().admit_key(&cx, &key);
     let earlier = match earlier {
@@ -58,8 +59,8 @@ pub(super) fn admit_keyed(
     }
 }
 
-/// Replies to the envelope of a transaction and returns `true`, unless its key is new.
-pub(crate) fn repeat_transaction(entity: &Entity, key: &Key, envelope: &mut InboundCall) -> bool {
+/// Replies to the call of a transaction and returns `true`, unless its key is new.
+pub(crate) fn repeat_transaction(entity: &Entity, key: &Key, call: &mut InboundCall) -> bool {
     let earlier = entity.core().admit_key(&entity.context(), key);
     let Some(earlier) = earlier.transpose() else {
         return false;
@@ -67,14 +68,14 @@ pub(crate) fn repeat_transaction(entity: &Entity, key: &Key, envelope: &mut Inbo
     let earlier = earlier.and_then(|earlier| {
         // Only akt 0.1 stored arguments with a transaction's key, and they are a digest of its caller.
         if let Some(first) = &earlier.record.arguments
-            && let Some(scope) = KeyScope::of(envelope)
+            && let Some(scope) = KeyScope::of(call)
             && first.differs(&scope.transaction_digest(), || true)
         {
             return Err(used_by_another_caller());
         }
         Ok(earlier)
     });
-    let caller = envelope.sink.take();
+    let caller = call.sink.take();
     match (earlier, caller) {
         (Ok(earlier), caller) => {
             let caller = match entity.journal.grains.get() {

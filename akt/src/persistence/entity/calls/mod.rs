@@ -1,4 +1,4 @@
-//! Opens the envelopes of keyed calls, stored calls, reports and transactions, and receives their replies.
+//! Opens keyed calls, stored calls, reports and transactions, and receives their replies.
 
 pub(super) mod failures;
 pub(super) mod keyed;
@@ -11,130 +11,127 @@ use self::keyed::admit_keyed;
 use self::stored::{admit_due, wake_at};
 use self::tasks::admit_report;
 use super::Entity;
-use super::proto::{DueToken, Key, ReplyStep};
+use super::proto::{Key, ReplyStep};
 use super::transaction::join::admit_transaction;
+use crate::actor::call::kind::CallKind;
+use crate::actor::call::origin::Origin;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
-use crate::actor::remoting::transport::SAVE;
-use crate::actor::{AskFault, InboundCall, ReplySink, Ticket};
-use crate::persistence::format::{Envelope, MALFORMED_ENVELOPE, named_call};
+use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, Ticket};
+use crate::persistence::http_key;
 use crate::persistence::key_scope::KeyScope;
 use crate::persistence::stored_call::StoredCall;
 use crate::persistence::task::Report;
 
-/// Returns the idempotency key in `opened`, which is the decoded `envelope`, as a key of its caller.
-fn key_of(entity: &Entity, envelope: &InboundCall, opened: &Envelope) -> Option<Key> {
-    if !matches!(opened, Envelope::Keyed { .. } | Envelope::Transaction(_)) {
+/// Returns the idempotency key of `call`, as a key of its caller.
+fn key_of(entity: &Entity, call: &InboundCall) -> Option<Key> {
+    if !call.kind().has_arguments() {
         return None;
     }
-    let scope = KeyScope::of(envelope);
-    entity.core().key_in(entity.methods, opened, scope.as_ref())
+    let scope = KeyScope::of(call);
+    entity.core().key_in(entity.methods, call, scope.as_ref())
 }
 
-/// Returns `false` if the store must be read before `envelope` can be opened.
-pub(super) fn is_known(entity: &Entity, envelope: &InboundCall) -> bool {
-    let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late()) else {
+/// Returns `false` if the store must be read before `call` can be opened.
+pub(super) fn is_known(entity: &Entity, call: &InboundCall) -> bool {
+    if call.is_late() {
         return true;
-    };
-    let key = key_of(entity, envelope, &opened);
-    let mut core = entity.core();
-    if let Envelope::Task(report) = &opened {
-        return Report::record_name(report).is_none_or(|name| core.pin_task(name));
     }
-    key.is_none_or(|key| core.pin_key(key))
+    if *call.kind() == CallKind::TaskReport {
+        return Report::record_name(&call.body).is_none_or(|name| entity.core().pin_task(name));
+    }
+    key_of(entity, call).is_none_or(|key| entity.core().pin_key(key))
 }
 
-/// Adds the key in `envelope` to the next lookup.
-pub(super) fn want_key(entity: &Entity, envelope: &InboundCall) {
-    if let Some(opened) = Envelope::decode(envelope).filter(|_| !envelope.is_late())
-        && let Some(key) = key_of(entity, envelope, &opened)
+/// Adds the key of `call` to the next lookup.
+pub(super) fn want_key(entity: &Entity, call: &InboundCall) {
+    if !call.is_late()
+        && let Some(key) = key_of(entity, call)
     {
         entity.core().want_key(key);
     }
 }
 
-/// Returns `true` if `envelope` has a transaction that may extend the entity's chain now.
-pub(super) fn poll_chain(entity: &Entity, envelope: &InboundCall) -> bool {
+/// Returns `true` if `call` is part of a transaction that may extend the entity's chain now.
+pub(super) fn poll_chain(entity: &Entity, call: &InboundCall) -> bool {
     // Without an index, an entity can neither recognize a write nor forget an aborted key.
-    let opened = Envelope::decode(envelope).filter(|_| entity.journal.is_indexed());
-    let Some(opened @ Envelope::Transaction(_)) = opened else {
+    if !call.kind().is_transaction() || !entity.journal.is_indexed() {
         return false;
-    };
-    let key = key_of(entity, envelope, &opened);
+    }
+    let key = key_of(entity, call);
     let mut core = entity.core();
     !core.waits().turn.is_queued() && core.poll_chain(key.as_ref(), entity.contests())
 }
 
-/// Returns the call in `envelope`, if its handler would run.
-pub(super) fn peek(entity: &Entity, envelope: &InboundCall) -> Option<InboundCall> {
-    let opened = Envelope::decode(envelope)?;
-    let key = key_of(entity, envelope, &opened);
+/// Returns the plain call that opening `call` would pass to a handler.
+pub(super) fn peek(entity: &Entity, call: &InboundCall) -> Option<InboundCall> {
+    let key = key_of(entity, call);
     let mut core = entity.core();
     if let Some(key) = key
         && !matches!(core.earlier_call(&entity.context(), &key), Ok(None))
     {
         return None;
     }
-    match opened {
-        Envelope::Keyed { method, body, .. } => Some(named_call(method, body, None)),
-        Envelope::Transaction(call) => Some(named_call(call.method, call.body, None)),
-        Envelope::Due { activation, token } => {
-            let record = core.peek_due(DueToken { activation, token })?;
-            let call = StoredCall::decode(&record.data).ok()?;
-            Some(named_call(call.method, call.body, None))
+    match call.kind() {
+        CallKind::Stored(due) => {
+            let stored = StoredCall::decode(&core.peek_due(*due)?.data).ok()?;
+            Some(InboundCall::plain(stored.method, stored.body))
         }
-        Envelope::Task(report) => core.peek_report(&report),
-        Envelope::Wake { .. }
-        | Envelope::Save
-        | Envelope::EraseDropped { .. }
-        | Envelope::Load { .. } => None,
+        CallKind::TaskReport => core.peek_report(&call.body),
+        kind if kind.has_arguments() => Some(InboundCall::plain(call.method, call.body.clone())),
+        _ => None,
     }
 }
 
 /// A grain that was deleted after a migration listed it must not get a state again.
-pub(super) fn saves_state(entity: &Entity, envelope: &InboundCall) -> bool {
-    // The first test spares all other envelopes a second decoding.
-    envelope.body.starts_with(&[SAVE])
-        && matches!(Envelope::decode(envelope), Some(Envelope::Save))
+pub(super) fn saves_state(entity: &Entity, call: &InboundCall) -> bool {
+    *call.kind() == CallKind::Save
+        && call.origin == Origin::Service
         && !entity.options.has_events
         && entity.codec().snapshots().has_state(0)
 }
 
 pub(super) fn open(
     entity: &Entity,
-    mut envelope: InboundCall,
+    mut call: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
-    entity.core().note_envelope();
-    let opened = Envelope::decode(&envelope);
-    let key = opened
-        .as_ref()
-        .and_then(|opened| key_of(entity, &envelope, opened));
-    match opened {
-        _ if envelope.is_late() => return envelope.drop_late(),
-        _ if envelope.sink.as_ref().is_some_and(|sink| sink.is_refused()) => return,
-        None => return envelope.refuse(AskFault::Decode(MALFORMED_ENVELOPE.into())),
-        Some(Envelope::Keyed { method, body, .. }) => {
-            let call =
-                named_call(method, body, envelope.sink.take()).with_origin(envelope.origin.clone());
-            admit_keyed(entity, key, call, decode);
-        }
-        Some(Envelope::Due { activation, token }) => {
-            admit_due(entity, DueToken { activation, token }, decode)
-        }
-        Some(Envelope::Wake { now }) => wake_at(entity, now),
-        Some(Envelope::Task(report)) => return admit_report(entity, &report, envelope, decode),
-        Some(Envelope::Transaction(call)) => {
-            return admit_transaction(entity, call, key, envelope, decode);
-        }
-        Some(Envelope::Load { .. }) => {}
-        Some(Envelope::EraseDropped { from }) => {
-            entity.carried.lock().request_erasure(from);
-            return probe(entity, envelope.sink.take());
-        }
-        Some(Envelope::Save) => return probe(entity, envelope.sink.take()),
+    entity.core().note_opened_call();
+    if call.is_late() {
+        return call.drop_late();
     }
-    if let Some(sink) = envelope.sink.take() {
+    if call.sink.as_ref().is_some_and(|sink| sink.is_refused()) {
+        return;
+    }
+
+    let key = key_of(entity, &call);
+    match call.kind() {
+        CallKind::Keyed(given) => {
+            let request = http_key::request_digest(given);
+            let sink = call.sink.take();
+            admit_keyed(entity, key, request, call.for_handler(sink), decode);
+        }
+        CallKind::Transaction(part) => {
+            return admit_transaction(entity, part.plan.clone(), key, call, decode);
+        }
+        CallKind::Stored(due) => admit_due(entity, *due, decode),
+        CallKind::TaskReport => return admit_report(entity, call, decode),
+        CallKind::Wake { now } => wake_at(entity, *now),
+        // The activation and the call hook have done all that these ask for.
+        CallKind::Preload | CallKind::AuthorizeEvents => {}
+        CallKind::Save | CallKind::EraseDropped if call.origin != Origin::Service => {
+            return call.refuse(SendFault::Unauthorized.into());
+        }
+        CallKind::Save => return probe(entity, call.sink.take()),
+        CallKind::EraseDropped => {
+            entity.carried.lock().request_erasure(call.body.clone());
+            return probe(entity, call.sink.take());
+        }
+        CallKind::Plain | CallKind::ViewRead | CallKind::Subscribe => {
+            unreachable!("invariant: the cell passes on only the calls that need the gate")
+        }
+    }
+    if let Some(sink) = call.sink.take() {
         sink.reply(&mut |_| Ok(()));
     }
 }

@@ -8,18 +8,17 @@ use std::time::Duration;
 use super::CallStep;
 use super::failures::{ErrorSink, postponed};
 use super::tasks::{check_task, result_exhausted};
+use crate::actor::call::kind::{CallKind, DueToken};
 use crate::actor::durable::StepNumber;
+use crate::actor::remoting::transport::OnDone;
 use crate::actor::reply::Handover;
 use crate::actor::{AskFault, InboundCall, ReplySink};
 use crate::base::limits::STORE_PAGE;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
-use crate::persistence::entity::proto::{
-    CLOCK_SKEW_MILLIS, Changes, DueToken, ReplyUse, next_tick,
-};
+use crate::persistence::entity::proto::{CLOCK_SKEW_MILLIS, Changes, ReplyUse, next_tick};
 use crate::persistence::format;
-use crate::persistence::format::{Envelope, OnDone, named_call};
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::{CallFailure, ReplyTo, Requester, Response, StoredCall};
 use crate::wire::{AlignedBuffer, EncodeError, MethodId};
@@ -38,21 +37,20 @@ pub(super) fn wake_at(entity: &Entity, theirs: u64) {
         task::spawn_on(entity.system.runtime(), async move {
             time::sleep(Duration::from_millis(behind)).await;
             // If the activation has ended, the next scan finds the record again.
-            let _ = actor.deliver_inbound(Envelope::Wake { now: 0 }.into_call(None));
+            let _ = actor.deliver_inbound(InboundCall::bare(CallKind::Wake { now: 0 }));
         });
     }
 }
 
-/// Returns the envelope of a due record. If it is dropped unopened, a record is read again.
-pub(crate) fn due_envelope(entity: &Entity, due: DueToken) -> InboundCall {
+/// Returns the placeholder of a due record. If it is dropped unopened, a record is read again.
+pub(crate) fn due_placeholder(entity: &Entity, due: DueToken) -> InboundCall {
     let entity = Weak::clone(&entity.this);
     let forget = OnDone(move || {
         if let Some(entity) = entity.upgrade() {
             entity.core().release_due(due);
         }
     });
-    let DueToken { activation, token } = due;
-    Envelope::Due { activation, token }.into_call(Some(Box::new(forget)))
+    InboundCall::bare(CallKind::Stored(due)).with_sink(Some(Box::new(forget)))
 }
 
 pub(super) fn admit_due(
@@ -111,7 +109,7 @@ fn open_due(
         ReplyTo::Requester(to) => Box::new(Responder { tracker, to }),
         _ => Box::new(ErrorSink::new(tracker, record, &call)),
     };
-    let inbound = named_call(call.method, call.body.clone(), Some(sink));
+    let inbound = InboundCall::plain(call.method, call.body.clone()).with_sink(Some(sink));
     if decode(inbound) {
         return Ok(next);
     }
@@ -151,7 +149,7 @@ fn warn_if_far_behind(entity: &Entity, record: &Record, call: &StoredCall) {
     }
 }
 
-/// Stores a call that the running step stashes, and returns the envelope to stash instead.
+/// Stores a call that the running step stashes, and returns the placeholder to stash instead.
 pub(crate) fn stash_stored(entity: &Entity, call: InboundCall) -> InboundCall {
     if let Some(sink) = &call.sink {
         // The handover reaches this step's tracker only if the reply is that of its stored call.
@@ -166,7 +164,7 @@ pub(crate) fn stash_stored(entity: &Entity, call: InboundCall) -> InboundCall {
     };
     // This runs user destructors and the sink, so the state must be unlocked.
     call.refuse(AskFault::NoReply);
-    due_envelope(entity, due)
+    due_placeholder(entity, due)
 }
 
 fn set_reply_use(entity: &Entity, step: StepNumber, reply: ReplyUse) {

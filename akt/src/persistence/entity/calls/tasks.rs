@@ -7,17 +7,18 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::{probe, reply_with};
+use crate::actor::call::kind::{CallKind, DueToken};
 use crate::actor::call::origin::Origin;
 use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
+use crate::actor::remoting::transport::OnDone;
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault};
 use crate::base::limits::TASK_CHECK_INTERVAL;
 use crate::base::rng::Rng;
 use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
-use crate::persistence::entity::proto::{Core, DueToken, Reported, result_record, task_record};
-use crate::persistence::format::{Envelope, MALFORMED_ENVELOPE, OnDone};
+use crate::persistence::entity::proto::{Core, Reported, result_record, task_record};
 use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::StoredCall;
@@ -115,28 +116,27 @@ pub(crate) fn announce_task(entity: &Entity, core: &mut Core, name: Bytes, mut e
 /// Applies a report. The reply to any but progress follows the commit.
 pub(super) fn admit_report(
     entity: &Entity,
-    report: &[u8],
-    mut envelope: InboundCall,
+    mut call: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
-    let report = if envelope.origin == Origin::Service {
-        Report::decode(report).ok_or_else(|| AskFault::Decode(MALFORMED_ENVELOPE.into()))
+    let report = if call.origin == Origin::Service {
+        Report::decode(&call.body).ok_or_else(|| AskFault::Decode("malformed task report".into()))
     } else {
         Err(SendFault::Unauthorized.into())
     };
     let reported = entity.core().admit_report(&entity.context(), report);
     match reported {
-        Reported::Refused(fault) => envelope.refuse(fault),
+        Reported::Refused(fault) => call.refuse(fault),
         Reported::Outdated => {
-            if let Some(sink) = envelope.sink.take() {
+            if let Some(sink) = call.sink.take() {
                 reply_with(sink, Report::OUTDATED);
             }
         }
-        Reported::Progress(mut call) => {
+        Reported::Progress(mut handler_call) => {
             // This sink discards the handler's reply, even an error.
-            call.sink = Some(Box::new(OnDone(|| ())));
-            decode(call);
-            if let Some(sink) = envelope.sink.take() {
+            handler_call.sink = Some(Box::new(OnDone(|| ())));
+            decode(handler_call);
+            if let Some(sink) = call.sink.take() {
                 sink.reply(&mut |_| Ok(()));
             }
         }
@@ -144,18 +144,18 @@ pub(super) fn admit_report(
             let delivery = Delivery {
                 entity: Weak::clone(&entity.this),
                 due,
-                attempt: envelope.sink.take(),
+                attempt: call.sink.take(),
             };
-            let DueToken { activation, token } = due;
-            let result = Envelope::Due { activation, token }.into_call(Some(Box::new(delivery)));
+            let result = InboundCall::bare(CallKind::Stored(due));
+            let result = result.with_sink(Some(Box::new(delivery)));
             // If the mailbox drops it, the attempt gets a fault.
             drop(entity.actor.deliver_inbound(result));
         }
-        Reported::Stored => probe(entity, envelope.sink.take()),
-        Reported::Restart(mut call) => {
-            probe(entity, envelope.sink.take());
-            call.sink = Some(Box::new(OnDone(|| ())));
-            decode(call);
+        Reported::Stored => probe(entity, call.sink.take()),
+        Reported::Restart(mut handler_call) => {
+            probe(entity, call.sink.take());
+            handler_call.sink = Some(Box::new(OnDone(|| ())));
+            decode(handler_call);
         }
         Reported::Failed {
             name,
@@ -163,12 +163,12 @@ pub(super) fn admit_report(
             failure,
         } => {
             attempt_failed(entity, &name, task, &failure);
-            probe(entity, envelope.sink.take());
+            probe(entity, call.sink.take());
         }
     }
 }
 
-/// Tells an attempt whether the envelope of its result was opened and committed.
+/// Tells an attempt whether the placeholder of its result was opened and committed.
 struct Delivery {
     entity: Weak<Entity>,
     due: DueToken,
@@ -177,7 +177,7 @@ struct Delivery {
 
 impl ReplySink for Delivery {
     fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {
-        // The envelope is empty if it was voided, or was passed on to the next activation.
+        // The placeholder is empty if it was voided, or was passed on to the next activation.
         match self
             .entity
             .upgrade()

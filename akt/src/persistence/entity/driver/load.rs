@@ -92,7 +92,7 @@ async fn follow_previous(
     let flushed = previous.core().flushed();
     drop(flushed.await);
     entity.codec().reset(fields)?;
-    // Its envelopes are still in the mailbox or the stash, but mean nothing to this activation.
+    // Its placeholders are still in the mailbox or the stash, but mean nothing to this activation.
     let mut previous = previous.core();
     Ok(previous.has_due_records() || !previous.waits().offers.is_empty())
 }

@@ -1,4 +1,4 @@
-//! Reads what envelopes need before they are opened: the keys of many calls at once, or a task.
+//! Reads what calls need before they are opened: the keys of many calls at once, or a task.
 
 use std::collections::HashMap;
 

@@ -18,7 +18,7 @@ use futures_util::future::BoxFuture;
 use self::writes::{Sharing, complete_and_write};
 use super::Entity;
 use super::calls::failures::claim_refused;
-use super::calls::stored::due_envelope;
+use super::calls::stored::due_placeholder;
 use super::env::Env;
 use super::proto::{Decided, Job, Submission};
 use super::transaction::Part;
@@ -81,9 +81,9 @@ async fn run(entity: Arc<Entity>) {
             }
             Some(Job::ReadDue) => {
                 let _permit = entity.journal.admission.force(None);
-                for envelope in Box::pin(read_due(entity)).await {
-                    // Each envelope that is not delivered is dropped, which releases a record.
-                    if entity.actor.deliver_inbound(envelope).is_err() {
+                for placeholder in Box::pin(read_due(entity)).await {
+                    // Each placeholder that is not delivered is dropped, which releases a record.
+                    if entity.actor.deliver_inbound(placeholder).is_err() {
                         break;
                     }
                 }
@@ -159,7 +159,7 @@ async fn check_absent(entity: &Entity) -> Result<(), StoreError> {
     }
 }
 
-/// Reads a page of due records, and returns their envelopes.
+/// Reads a page of due records, and returns their placeholders.
 async fn read_due(entity: &Entity) -> Vec<InboundCall> {
     // Taken first, so that the read finds every record that was committed before the offer.
     let offer = entity.core().waits().offers.received.take();
@@ -182,7 +182,7 @@ async fn read_due(entity: &Entity) -> Vec<InboundCall> {
     drop(core);
     tokens
         .into_iter()
-        .map(|due| due_envelope(entity, due))
+        .map(|due| due_placeholder(entity, due))
         .collect()
 }
 

@@ -4,8 +4,8 @@
 //! deletes or reschedules it in the transaction of the step that handles it. Both writes are
 //! fenced, so the call takes effect exactly once however often the recipient is woken.
 //!
-//! Each record that is read puts one envelope in the mailbox. A mailbox may drop or reorder them, so
-//! an envelope gets its record only when it leaves: the oldest if it is dequeued, and the newest if
+//! Each record that is read puts one placeholder in the mailbox. A mailbox may drop or reorder them, so
+//! a placeholder gets its record only when it leaves: the oldest if it is dequeued, and the newest if
 //! it is dropped. A dropped record is read again, and no later one can have overtaken it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -14,6 +14,7 @@ use bytes::Bytes;
 
 use super::Core;
 use super::changes::Changes;
+use crate::actor::call::kind::DueToken;
 use crate::base::limits::{
     DURABLE_PENDING_BYTES, STORE_BACKLOG_PAGE, STORE_PAGE, STORE_PAGE_BYTES,
 };
@@ -21,17 +22,10 @@ use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{DuePage, PageLimit, Record};
 use crate::persistence::stored_call::StoredCall;
 
-/// Identifies the envelope of a due record.
-#[derive(Clone, Copy, Hash)]
-pub(crate) struct DueToken {
-    pub(crate) activation: u64,
-    pub(crate) token: u64,
-}
-
 /// What remains of an inbox that has no records and no wakeup.
 #[derive(Default, Clone, Copy, Hash)]
 pub(super) struct InboxNumbers {
-    /// A random number that tells an activation's envelopes from those of earlier ones.
+    /// A random number that tells an activation's placeholders from those of earlier ones.
     pub(super) activation: u64,
     /// Numbers tokens, durable sends and failed calls.
     counter: u64,
@@ -41,11 +35,11 @@ pub(super) struct InboxNumbers {
 #[cfg_attr(test, derive(Hash))]
 pub(super) struct Inbox {
     pub(super) numbers: InboxNumbers,
-    /// The tokens of the envelopes that have no record yet.
+    /// The tokens of the placeholders that have no record yet.
     unassigned: BTreeSet<u64>,
     /// One record for each of `unassigned`, oldest first. A canceled one is `None`.
     waiting: VecDeque<Option<Record>>,
-    /// The records whose envelopes the actor has dequeued but not opened, by token.
+    /// The records whose placeholders the actor has dequeued but not opened, by token.
     queued: BTreeMap<u64, Queued>,
     /// The driver must read the due records.
     pub(super) is_woken: bool,
@@ -67,7 +61,7 @@ struct Queued {
     kept: Kept,
 }
 
-/// Where the envelope of a record is.
+/// Where the placeholder of a record is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Kept {
     /// It was dequeued, but its handler cannot run in the actor's current state.
@@ -110,7 +104,7 @@ impl Inbox {
         }
     }
 
-    /// Adds a record that was read, and returns the token of one more envelope.
+    /// Adds a record that was read, and returns the token of one more placeholder.
     fn push(&mut self, record: Record) -> DueToken {
         let due = self.next_token();
         self.unassigned.insert(due.token);
@@ -118,7 +112,7 @@ impl Inbox {
         due
     }
 
-    /// Adds a record that is not in order with those that were read, and returns the token of its envelope.
+    /// Adds a record that is not in order with those that were read, and returns the token of its placeholder.
     pub(super) fn stash(&mut self, record: Record) -> DueToken {
         let due = self.next_token();
         let kept = Kept::Stashed;
@@ -126,7 +120,7 @@ impl Inbox {
         due
     }
 
-    /// Gives a dequeued envelope the oldest record, unless it was dequeued before, and returns its record.
+    /// Gives a dequeued placeholder the oldest record, unless it was dequeued before, and returns its record.
     fn assign(&mut self, due: DueToken) -> Option<&mut Queued> {
         // An earlier activation read the record. The next wakeup delivers it again; reading it
         // now would retry a failing store without a pause.
@@ -197,7 +191,7 @@ impl Inbox {
         }
     }
 
-    /// Makes the envelope of a record do nothing.
+    /// Makes the placeholder of a record do nothing.
     pub(super) fn forget(&mut self, name: &Bytes) {
         self.queued.retain(|_, queued| queued.record.name != name);
         for waiting in &mut self.waiting {
@@ -308,7 +302,7 @@ impl Core {
         }
     }
 
-    /// Takes the result of a read of `count` records, and returns the envelopes to put in the mailbox.
+    /// Takes the result of a read of `count` records, and returns the placeholders to put in the mailbox.
     /// After an error, the next wakeup retries.
     ///
     /// No write was in flight, so the store is up to date except for the pending and running steps.
@@ -349,7 +343,7 @@ impl Core {
         tokens
     }
 
-    /// Returns the record of an envelope that the actor has dequeued.
+    /// Returns the record of a placeholder that the actor has dequeued.
     pub(crate) fn peek_due(&mut self, due: DueToken) -> Option<&Record> {
         let queued = self.inbox.assign(due)?;
         // Unless the call is deferred, it is admitted next.
@@ -361,7 +355,7 @@ impl Core {
         Some(&self.inbox.queued.get(&due.token)?.record)
     }
 
-    /// Handles the drop of an envelope. If it was not opened, a record must be read again.
+    /// Handles the drop of a placeholder. If it was not opened, a record must be read again.
     pub(crate) fn release_due(&mut self, due: DueToken) {
         self.inbox.has_more |= if self.inbox.unassigned.remove(&due.token) {
             self.inbox.filled = self.inbox.filled.saturating_sub(1);

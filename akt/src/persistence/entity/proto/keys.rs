@@ -10,21 +10,22 @@ use bytes::Bytes;
 use super::key_table::{Handled, Known};
 use super::step::ReplyStep;
 use super::{Context, Core};
+use crate::actor::call::kind::CallKind;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::methods::{Handler, MethodTable};
-use crate::actor::{StoreError, StoreErrorKind};
+use crate::actor::{InboundCall, StoreError, StoreErrorKind};
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME,
 };
 use crate::persistence::digest::Digest;
-use crate::persistence::format::{Envelope, SAGA_KEY_PREFIX, TRANSACTION_METHOD};
+use crate::persistence::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
 use crate::persistence::journal::{millis, unavailable};
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::key_scope::{KeyScope, Owner};
 #[cfg(feature = "saga")]
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record};
-use crate::persistence::{expiry, key_alias};
+use crate::persistence::{expiry, http_key};
 
 /// An idempotency key of one handler.
 #[derive(Clone)]
@@ -34,7 +35,7 @@ pub(crate) struct Key {
     /// The name of its record under the handler's current ID.
     pub(crate) name: Bytes,
     role: Role,
-    /// The next spelling, which is an [alias](key_alias) or the key in [its caller's scope](KeyScope). A call looks
+    /// The next spelling, which is an [alias](http_key) or the key in [its caller's scope](KeyScope). A call looks
     /// up all spellings, and is stored under the last.
     pub(super) alias: Option<Box<Self>>,
 }
@@ -61,8 +62,7 @@ impl Key {
         }
     }
 
-    fn with_alias_from(mut self, arguments: &[u8]) -> Self {
-        let text = key_alias::read(&self.text, arguments);
+    fn with_alias(mut self, text: Option<Bytes>) -> Self {
         self.alias = text.map(|text| Box::new(Self::new(Arc::clone(&self.handler), text)));
         self
     }
@@ -148,19 +148,20 @@ impl Core {
         });
     }
 
-    /// Returns the key of the call in an envelope, or `None` if it has none or its handler is unknown.
+    /// Returns the key of a call, or `None` if it has none or its handler is unknown.
     pub(crate) fn key_in(
         &mut self,
         methods: &MethodTable,
-        envelope: &Envelope,
+        call: &InboundCall,
         scope: Option<&KeyScope>,
     ) -> Option<Key> {
-        let key = match envelope {
-            Envelope::Keyed { method, key, body } => {
-                Key::new(self.keys.handler(methods, *method)?, key.clone()).with_alias_from(body)
+        let key = match call.kind() {
+            CallKind::Keyed(given) => {
+                let handler = self.keys.handler(methods, call.method)?;
+                Key::new(handler, given.text.clone()).with_alias(http_key::alias(given))
             }
-            Envelope::Transaction(call) => {
-                let text = call.key.clone()?;
+            CallKind::Transaction(part) => {
+                let text = part.key.clone()?;
                 Key::new(self.keys.handler(methods, TRANSACTION_METHOD)?, text)
             }
             _ => return None,
@@ -345,7 +346,7 @@ impl Core {
     }
 }
 
-/// What must be read from the store before the next envelope can be opened.
+/// What must be read from the store before the next call can be opened.
 pub(crate) struct Lookup {
     pub(crate) keys: Vec<Key>,
     /// The stored keys must be [counted](Core::keys_counted) first.

@@ -15,7 +15,7 @@
 //!
 //! 1. It asks [`Core::poll_ready`] whether the step may run. A transaction can also ask
 //!    [`Core::poll_chain`]. After an abort, [`Core::begin_undo`] and [`Core::finish_undo`] come first.
-//! 2. It opens the message, if that is an envelope. A keyed call takes [`Core::pin_key`], a lookup if
+//! 2. It opens the message, if that needs the gate. A keyed call takes [`Core::pin_key`], a lookup if
 //!    the key is unknown, [`Core::admit_key`] and [`Core::add_key`]. A reminder or a durable send takes
 //!    [`Core::admit_due`], and a transaction takes [`Core::join`].
 //! 3. It calls [`Core::allow_discard`] if the handler's error may discard the step, and then
@@ -34,7 +34,7 @@
 //! of their steps, each with [`Core::resolve_part`].
 //!
 //! The other inputs can come at any time. They include a deferred reply ([`Core::hold`],
-//! [`Core::store_reply`]), a wakeup ([`Core::start_read`]) and a dropped envelope
+//! [`Core::store_reply`]), a wakeup ([`Core::start_read`]) and a dropped placeholder
 //! ([`Core::release_due`]). Every input must be followed by [`Core::take_effects`], which the entity's
 //! lock does when it is released.
 
@@ -62,7 +62,6 @@ use self::chain::{Chain, Joined};
 pub(crate) use self::chain::{Found, NewPart, PartEnd, dependent_abort, is_error};
 pub(crate) use self::changes::{Changes, write_size};
 pub(crate) use self::idle::IdleCore;
-pub(crate) use self::inbox::DueToken;
 use self::inbox::Inbox;
 use self::key_table::Counter;
 pub(crate) use self::key_table::{Handled, Keys, Known};
@@ -287,7 +286,7 @@ impl Core {
     /// has failed to handle a stored call, `instead` has what becomes of that.
     pub(crate) fn roll_back(&mut self, failure: Option<AskFault>, instead: Option<Changes>) {
         if let Some(changes) = instead {
-            // The rollback also discards the envelopes of the other due records.
+            // The rollback also discards the placeholders of the other due records.
             self.pipeline.wakes_successor = true;
             self.pipeline.pending.append(changes);
         }

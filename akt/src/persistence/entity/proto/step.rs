@@ -57,7 +57,7 @@ pub(super) enum StepOrigin {
         is_rebuild: bool,
     },
     /// A keyed call or a task's report.
-    Envelope,
+    Opened,
     Stored(Box<DueCall>),
     Transaction(Box<Joined>),
 }
@@ -235,14 +235,14 @@ impl Core {
         self.step.baseline = baseline;
     }
 
-    pub(crate) fn note_envelope(&mut self) {
-        self.step.origin = StepOrigin::Envelope;
+    pub(crate) fn note_opened_call(&mut self) {
+        self.step.origin = StepOrigin::Opened;
     }
 
-    pub(crate) fn is_from_envelope(&self) -> bool {
+    pub(crate) fn has_opened_call(&self) -> bool {
         matches!(
             self.step.origin,
-            StepOrigin::Envelope | StepOrigin::Stored(_) | StepOrigin::Transaction(_)
+            StepOrigin::Opened | StepOrigin::Stored(_) | StepOrigin::Transaction(_)
         )
     }
 
@@ -380,7 +380,7 @@ impl Core {
         options: &DurableOptions,
     ) -> Result<Option<Draft>, StoreError> {
         let is_transaction = self.step.transaction().is_some();
-        // The envelope of a late or repeated transaction is a step too, but runs no handler.
+        // A late or repeated transaction is a step too, but runs no handler.
         let interrupts_chain = !self.chain.is_idle()
             && self.can_continue()
             && !is_transaction

@@ -3,13 +3,13 @@
 //! A response is itself a durable send, committed with the step that handles the call. So the
 //! sender always learns whether its call took effect, without keys or timeouts.
 //!
-//! A call that the handler stashes stays in the store, and the stash holds only its envelope. So it
+//! A call that the handler stashes stays in the store, and the stash holds only its placeholder. So it
 //! is handled exactly once, like a call that waits for a behavior state.
 
-use super::inbox::DueToken;
 use super::numbers::Epoch;
 use super::step::StepOrigin;
 use super::{Context, Core, Phase};
+use crate::actor::call::kind::DueToken;
 use crate::actor::durable::StepNumber;
 use crate::actor::{InboundCall, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES};
@@ -50,7 +50,7 @@ pub(crate) enum Claimant {
 }
 
 impl Core {
-    /// Makes the running step handle and delete the record of an envelope, and returns that.
+    /// Makes the running step handle and delete the record of a placeholder, and returns that.
     pub(crate) fn admit_due(&mut self, due: DueToken) -> Option<Record> {
         let Some(record) = self.inbox.take_record(due) else {
             // No step follows, whose end would start a read that was postponed until now.
@@ -173,7 +173,7 @@ impl Core {
         Ok(records)
     }
 
-    /// Makes the running step leave `call` in the store, and returns the envelope to stash instead.
+    /// Makes the running step leave `call` in the store, and returns the placeholder to stash instead.
     pub(crate) fn stash(&mut self, cx: &Context<'_>, call: &InboundCall) -> Option<DueToken> {
         let record = self.stashed_record(cx, call)?;
         if call.sink.is_some() {

@@ -17,10 +17,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Context, Core, DueToken};
+use super::{Context, Core};
+use crate::actor::call::kind::DueToken;
 use crate::actor::{AskFault, InboundCall, StoreError};
 use crate::base::limits::TASK_CHECK_INTERVAL;
-use crate::persistence::format::{is_same_value, named_call};
+use crate::persistence::format::is_same_value;
 use crate::persistence::journal::millis;
 use crate::persistence::store::Record;
 use crate::persistence::stored_call::StoredCall;
@@ -85,7 +86,7 @@ pub(crate) enum Reported {
     Progress(InboundCall),
     /// The same, and the reply follows the commit.
     Restart(InboundCall),
-    /// This envelope must be queued, and the reply follows the commit of its step.
+    /// This placeholder must be queued, and the reply follows the commit of its step.
     Queued(DueToken),
     /// The reply follows the commit.
     Stored,
@@ -182,7 +183,7 @@ impl Core {
         self.tasks.addressed_by(&report)?;
         match report.action {
             Action::Progress { method, body } | Action::Restart { method, body } => {
-                Some(named_call(method, body, None))
+                Some(InboundCall::plain(method, body))
             }
             _ => None,
         }
@@ -211,10 +212,10 @@ impl Core {
         let is_delivery = matches!(report.action, Action::Deliver { .. });
         match report.action {
             Action::Progress { method, body } => {
-                return Reported::Progress(named_call(method, body, None));
+                return Reported::Progress(InboundCall::plain(method, body));
             }
             Action::Restart { method, body } => {
-                return Reported::Restart(named_call(method, body, None));
+                return Reported::Restart(InboundCall::plain(method, body));
             }
             Action::Postpone(delay) => {
                 task.release(cx.now + millis(delay));

@@ -1,4 +1,4 @@
-//! Opens the envelope of a transaction, and receives the result of its handler.
+//! Opens the call of a transaction, and receives the result of its handler.
 
 use std::sync::{Arc, OnceLock};
 
@@ -12,7 +12,7 @@ use crate::persistence::entity::Entity;
 use crate::persistence::entity::calls::keyed::repeat_transaction;
 use crate::persistence::entity::calls::reply_with;
 use crate::persistence::entity::proto::Key;
-use crate::persistence::format::{TransactionCall, named_call, rejected};
+use crate::persistence::format::rejected;
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 /// The call that began a part.
@@ -23,25 +23,25 @@ pub(crate) struct PartCall {
 
 pub(crate) fn admit_transaction(
     entity: &Entity,
-    call: TransactionCall,
+    plan: Bytes,
     key: Option<Key>,
-    mut envelope: InboundCall,
+    mut call: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
     if let Some(key) = &key
-        && repeat_transaction(entity, key, &mut envelope)
+        && repeat_transaction(entity, key, &mut call)
     {
         return;
     }
     let response = Arc::new(OnceLock::<Bytes>::new());
     let request = Request {
-        plan: call.plan,
-        context: envelope.context(),
-        origin: envelope.origin.clone(),
+        plan,
+        context: call.context(),
+        origin: call.origin.clone(),
         response: Arc::clone(&response),
     };
     let mut core = entity.core();
-    if let Some(caller) = envelope.sink.take() {
+    if let Some(caller) = call.sink.take() {
         let respond = move |verdict: Verdict| match (response.get(), verdict) {
             (None, Err(fault)) => caller.fault(fault),
             (response, _) => reply_with(caller, response.map_or(&[], |response| response)),
@@ -54,7 +54,7 @@ pub(crate) fn admit_transaction(
     drop(core);
     let entity = entity.to_arc();
     let sink = Box::new(HandlerSink { entity, step });
-    decode(named_call(call.method, call.body, Some(sink)).with_origin(envelope.origin.clone()));
+    decode(call.for_handler(Some(sink)));
 }
 
 /// Receives the result of a handler that runs in a transaction.

@@ -87,7 +87,7 @@ impl Turn<'_> {
         let Some(call) = message.take_inbound() else {
             return true;
         };
-        if call.is_envelope() || call.is_subscription() {
+        if !call.kind().is_direct() {
             message.set_inbound(call);
             return true;
         }

@@ -3,7 +3,7 @@
 //! The cell has one savepoint, so it continues only after a handler that has changed nothing in it.
 //! Any other message or work waits for the outcomes, and no transaction overtakes it.
 
-use super::with_envelope;
+use super::with_gated_call;
 use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::{Next, Turn};
 use crate::actor::durable::Until;
@@ -20,7 +20,7 @@ impl Turn<'_> {
             .work_if_any()
             .and_then(|work| work.backlog.ready_mut().next());
         let can_continue = gate.zip(next).map(|(gate, message)| {
-            with_envelope(&mut **message, |call| gate.poll(Until::Chained(call))) == Some(true)
+            with_gated_call(&mut **message, |call| gate.poll(Until::Chained(call))) == Some(true)
         });
         match can_continue {
             Some(true) => {

@@ -18,6 +18,7 @@ use self::abort::{Savepoint, Stage};
 pub(in crate::actor::cell) use self::start_work::StartWork;
 use self::trace::CommitTrace;
 pub(in crate::actor::cell) use self::vtable::DurableVTable;
+use crate::actor::call::kind::CallKind;
 use crate::actor::cell::authorize::Authorization;
 use crate::actor::cell::backlog::{Deferred, Origin, Position, Reason};
 use crate::actor::cell::message::AnyMessage;
@@ -32,7 +33,7 @@ use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
 use crate::actor::refs::target::StopKind;
 use crate::actor::remoting::codec::decode_into;
-use crate::actor::remoting::transport::{InboundCall, READ_EVENTS};
+use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
 use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::undo::UndoFlag;
@@ -138,14 +139,14 @@ pub(super) fn recover<'a>(
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
 
-/// Calls `inspect` if `message` is an envelope.
-fn with_envelope<T>(
+/// Calls `inspect` if `message` is a call for the gate.
+fn with_gated_call<T>(
     message: &mut dyn AnyMessage,
     inspect: impl FnOnce(&InboundCall) -> T,
 ) -> Option<T> {
     message.without_context(|message| {
         let call = message.take_inbound()?;
-        let result = call.is_envelope().then(|| inspect(&call));
+        let result = call.kind().needs_gate().then(|| inspect(&call));
         message.set_inbound(call);
         result
     })
@@ -238,13 +239,13 @@ impl Turn<'_> {
         }
     }
 
-    /// Defers an envelope that the gate cannot open before it has read the store, and returns `true`
+    /// Defers a call that the gate cannot open before it has read the store, and returns `true`
     /// if it did. The messages behind it are dequeued too, so that one read serves all of them.
     pub(super) fn defer_for_gate(&mut self, message: &mut dyn AnyMessage, origin: Origin) -> bool {
         let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
             return false;
         };
-        if with_envelope(message, |call| session.gate.poll(Until::Known(call))) != Some(false) {
+        if with_gated_call(message, |call| session.gate.poll(Until::Known(call))) != Some(false) {
             return false;
         }
         let gate = Arc::clone(&session.gate);
@@ -253,7 +254,7 @@ impl Turn<'_> {
         gate.look_up(&mut |visit| {
             if let Some(work) = self.work_if_any() {
                 for message in work.backlog.ready_mut().take(STORE_PAGE) {
-                    with_envelope(&mut **message, visit);
+                    with_gated_call(&mut **message, visit);
                 }
             }
         });
@@ -267,10 +268,10 @@ impl Turn<'_> {
         };
         let backlog = &mut self.extras().work.get_or_insert_default().backlog;
         backlog.defer(call, Reason::StoredCall);
-        // Each reminder that is canceled or replaced while it waits leaves an empty envelope.
+        // Each reminder that is canceled or replaced while it waits leaves an empty placeholder.
         if backlog.count(Reason::StoredCall).is_multiple_of(STORE_PAGE) {
             for mut kept in backlog.take(Reason::StoredCall) {
-                let call = with_envelope(&mut *kept.message, |envelope| gate.peek(envelope));
+                let call = with_gated_call(&mut *kept.message, |call| gate.peek(call));
                 if call.flatten().is_some() {
                     backlog.defer(kept, Reason::StoredCall);
                 }
@@ -385,13 +386,13 @@ impl Turn<'_> {
         let mut saves_state = false;
         if let Some(mut call) = message.take_inbound() {
             // The other grains of a transaction must see the same caller.
-            if call.is_transaction()
+            if call.kind().is_transaction()
                 && let Some(context) = self.extras().context.clone()
             {
                 call.extras.get_or_insert_default().context = Some(context);
             }
             is_decoded = false;
-            is_gated = call.is_envelope();
+            is_gated = call.kind().needs_gate();
             let gate = is_gated.then(|| self.gate()).flatten();
             let mut decode = |call: InboundCall| {
                 if authorization == Authorization::Postponed {
@@ -433,46 +434,43 @@ impl Turn<'_> {
         true
     }
 
-    /// Offers the call in an envelope to the `#[on(call)]` hook.
-    pub(super) fn authorize_envelope(
+    /// Offers a call for the gate to the `#[on(call)]` hook.
+    pub(super) fn authorize_before_gate(
         &mut self,
         message: &mut dyn AnyMessage,
-        envelope: Box<InboundCall>,
+        call: Box<InboundCall>,
     ) -> Authorization {
         let method_name = self.vtable().method_name;
         let name_of = |method| method_name?(method);
-        let mut method = None;
-        let authorization = if let Some(keyed) = envelope.keyed_method() {
-            method = if keyed == READ_EVENTS {
-                Some("events")
-            } else {
-                name_of(keyed)
-            };
-            if method.is_some_and(|method| self.ask_hook(method)) {
-                Authorization::Granted
-            } else {
-                Authorization::Refused
-            }
-        } else if !self.caller().is_internal() {
+        let method = match call.kind() {
+            CallKind::AuthorizeEvents => Some("events"),
+            kind if kind.names_handler() => name_of(call.method),
+            _ => None,
+        };
+        let authorization = match method {
+            Some(method) if self.ask_hook(method) => Authorization::Granted,
+            Some(_) => Authorization::Refused,
+            None if call.kind().names_handler() => Authorization::Refused,
             // Only members wake a grain or deliver its stored calls.
-            Authorization::Refused
-        } else {
-            let stored = self.gate().and_then(|gate| gate.peek(&envelope));
-            match stored.and_then(|call| name_of(call.method)) {
-                Some(method) if !self.ask_hook(method) => Authorization::Postponed,
-                _ => Authorization::Granted,
+            None if !self.caller().is_internal() => Authorization::Refused,
+            None => {
+                let stored = self.gate().and_then(|gate| gate.peek(&call));
+                match stored.and_then(|stored| name_of(stored.method)) {
+                    Some(method) if !self.ask_hook(method) => Authorization::Postponed,
+                    _ => Authorization::Granted,
+                }
             }
         };
+
         if authorization != Authorization::Refused {
-            message.set_inbound(envelope);
-        } else if envelope.sink.is_some() {
-            let fault = match envelope.keyed_method() {
-                Some(keyed) if method.is_none() => AskFault::unknown_handler(keyed),
-                _ => SendFault::Unauthorized.into(),
-            };
-            envelope.refuse(fault);
-        } else {
+            message.set_inbound(call);
+        } else if call.sink.is_none() {
             self.note_refused(method.unwrap_or("<remote>"));
+        } else if method.is_none() && call.kind().names_handler() {
+            let fault = AskFault::unknown_handler(call.method);
+            call.refuse(fault);
+        } else {
+            call.refuse(SendFault::Unauthorized.into());
         }
         authorization
     }
@@ -496,10 +494,10 @@ impl Turn<'_> {
         }
     }
 
-    /// Returns the handler options of the call in an envelope. The envelope stays closed while it
+    /// Returns the handler options of a call for the gate. The gate does not open the call while it
     /// is deferred, so that duplicates are detected when the handler is about to run.
-    pub(super) fn envelope_options(&mut self, envelope: &InboundCall) -> HandlerOptions {
-        let call = self.gate().and_then(|gate| gate.peek(envelope));
+    pub(super) fn options_before_gate(&mut self, call: &InboundCall) -> HandlerOptions {
+        let call = self.gate().and_then(|gate| gate.peek(call));
         call.zip(self.vtable().durable.as_ref())
             .and_then(|(call, durability)| (durability.options)(call))
             .unwrap_or(HandlerOptions::PLAIN)
@@ -653,12 +651,11 @@ impl Turn<'_> {
         else {
             return false;
         };
-        let is_wakeup =
-            |call: &InboundCall| call.is_wake() || call.is_due() || call.is_task_report();
+        let is_wakeup = |call: &InboundCall| call.kind().is_for_stored_work();
         let are_outdated = work
             .backlog
             .ready_mut()
-            .all(|message| with_envelope(&mut **message, is_wakeup) == Some(true));
+            .all(|message| with_gated_call(&mut **message, is_wakeup) == Some(true));
         if are_outdated {
             drop(work.backlog.take(Reason::Ready));
             self.publish_waiting();

@@ -32,14 +32,18 @@ fn is_call(message: &mut dyn AnyMessage, test: impl Fn(&InboundCall) -> bool) ->
     })
 }
 
+fn is_from_subscriber(call: &InboundCall) -> bool {
+    call.kind().is_from_subscriber()
+}
+
 /// Returns `true` if the call comes from a subscriber, or runs no handler.
 fn is_passive(call: &InboundCall) -> bool {
-    call.is_from_subscriber() || call.is_wake() || call.is_late()
+    is_from_subscriber(call) || call.kind().is_wake() || call.is_late()
 }
 
 /// Stored calls and task reports that precede the load were deleted with the grain.
 fn is_passive_or_outdated(call: &InboundCall) -> bool {
-    is_passive(call) || call.is_due() || call.is_task_report()
+    is_passive(call) || call.kind().is_for_stored_work()
 }
 
 impl Turn<'_> {
@@ -87,7 +91,7 @@ impl Turn<'_> {
             if !is_call(&mut **message, is_passive_or_outdated) {
                 return;
             }
-            has_subscriber |= is_call(&mut **message, InboundCall::is_from_subscriber);
+            has_subscriber |= is_call(&mut **message, is_from_subscriber);
         }
         self.set_stays_deleted(has_subscriber);
     }
@@ -129,7 +133,7 @@ impl Turn<'_> {
             self.note_ordinary_call();
         }
         if is_watched {
-            self.set_view_read(is_call(message, InboundCall::is_from_subscriber));
+            self.set_view_read(is_call(message, is_from_subscriber));
         }
     }
 
@@ -173,7 +177,7 @@ impl Turn<'_> {
             return;
         };
         for mut kept in work.backlog.take(Reason::Ready) {
-            if !is_call(&mut *kept.message, InboundCall::is_from_subscriber) {
+            if !is_call(&mut *kept.message, is_from_subscriber) {
                 work.backlog.defer(kept, Reason::Ready);
                 continue;
             }

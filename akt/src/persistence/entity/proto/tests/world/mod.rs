@@ -15,6 +15,7 @@ use bytes::Bytes;
 
 use self::reminder::{NOW, Reminder};
 use self::store::Store;
+use crate::actor::call::kind::DueToken;
 use crate::actor::durable::methods::Handler;
 use crate::actor::durable::output::Output;
 use crate::actor::durable::{Access, Status, StepNumber, Undone};
@@ -103,7 +104,7 @@ enum Event {
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Message {
     Call,
-    /// The envelope of a durable send or of a reminder.
+    /// The placeholder of a durable send or of a reminder.
     Due,
 }
 
@@ -152,7 +153,7 @@ struct Node {
     actor: Actor,
     /// The events that the fields reflect, including the deleted ones.
     history: Vec<u8>,
-    /// The envelopes in the mailbox.
+    /// The placeholders in the mailbox.
     due: VecDeque<DueToken>,
     has_driver: bool,
     /// Oldest first. Only a chain has more than one.
@@ -421,7 +422,7 @@ impl World {
 
     fn begin_due(&mut self, index: usize) {
         let node = &mut self.nodes[index];
-        // The envelope of a canceled reminder has no record.
+        // The placeholder of a canceled reminder has no record.
         let Some(record) = node.core.admit_due(node.due.pop_front().unwrap()) else {
             return;
         };
