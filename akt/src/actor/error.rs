@@ -13,9 +13,6 @@ use crate::actor::spawn::naming::WireNameTaken;
 use crate::actor::store_error::StoreError;
 use crate::wire::{EncodeError, KeyError, MethodId};
 
-/// Starts the text with which every release refuses a call to a handler that it lacks. It must never change.
-const UNKNOWN_HANDLER: &str = "the actor has no method ";
-
 /// The reason a message was not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -115,6 +112,18 @@ pub enum SendFault {
     /// run. This ends when a deploy has upgraded the host.
     #[error("the call sets an argument that its host does not know; retry after the deploy: {0}")]
     UnknownArgument(Arc<str>),
+    /// The host has no such handler. This ends when a deploy that adds the handler has upgraded the host.
+    #[error(
+        "the actor has no method `{}`: run the same version on both nodes",
+        name.as_ref().map_or_else(|| format!("{id:#010x}"), ToString::to_string)
+    )]
+    #[non_exhaustive]
+    UnknownHandler {
+        /// The hash of the handler's wire name.
+        id: u32,
+        /// The handler's name, if the call was made through a typed reference. Its host knows only the ID.
+        name: Option<Arc<str>>,
+    },
     /// An `http(get)` handler made a broadcast, or called a handler that takes `&mut self` or `&mut Ctx`.
     #[error("an `http(get)` handler cannot write; make it `http`, which is a `POST`")]
     InRead,
@@ -179,6 +188,7 @@ impl SendFault {
             | Self::DatacenterTableStale
             | Self::Overloaded
             | Self::UnknownArgument(_)
+            | Self::UnknownHandler { .. }
             | Self::Backpressure => true,
             Self::Store(error) => error.is_transient(),
             Self::LocalOnly
@@ -318,7 +328,7 @@ pub enum AskError<E = Infallible> {
     Decode(Arc<str>),
     /// The message was not sent, for another reason.
     NotSent(SendFault),
-    /// The other node has no such handler, or refused for a reason that this version does not know.
+    /// The recipient cannot take this kind of call, or its node has failed for a reason that has no variant.
     Refused(Arc<str>),
     /// The message was not handled because the named state does not accept it.
     Rejected(Arc<str>),
@@ -360,14 +370,7 @@ impl<E> AskError<E> {
                 | Self::Incompatible { .. }
                 | Self::NotSent(_)
                 | Self::Rejected(_)
-        ) || self.is_unknown_handler()
-    }
-
-    /// Returns `true` if the host has no such handler, as while a deploy adds one.
-    ///
-    /// Callers match this as `Refused`, so only the text tells it from other refusals.
-    pub(crate) fn is_unknown_handler(&self) -> bool {
-        matches!(self, Self::Refused(why) if why.starts_with(UNKNOWN_HANDLER))
+        )
     }
 
     /// Returns `true` if the handler has returned an error with the status 500 or 503.
@@ -394,8 +397,7 @@ impl<E> AskError<E> {
     /// | `NotSent` | See [`SendFault::is_transient`] |
     /// | `Unavailable` | Yes; the handler has asked for a retry |
     /// | `Handler`, `Internal` | No; it is the handler's verdict |
-    /// | `Refused` | Only if the host has no such handler, which a deploy may be adding |
-    /// | `Incompatible`, `Decode`, `Deadlock` | No; a retry runs the same code |
+    /// | `Incompatible`, `Decode`, `Refused`, `Deadlock` | No; a retry runs the same code |
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
@@ -411,8 +413,8 @@ impl<E> AskError<E> {
             Self::NotSent(fault) => fault.is_transient(),
             Self::ForwardFailed(fault) => fault.is_transient(),
             Self::Store(error) => error.is_transient(),
-            Self::Refused(_) => self.is_unknown_handler(),
             Self::Handler(_)
+            | Self::Refused(_)
             | Self::Incompatible { .. }
             | Self::Decode(_)
             | Self::ReplyNotSent(_)
@@ -574,8 +576,10 @@ impl<E> AskError<E> {
 
 impl AskFault {
     pub(crate) fn unknown_handler(method: MethodId) -> Self {
-        let why = format!("{UNKNOWN_HANDLER}`{method:?}`: run the same version on both nodes");
-        Self::Refused(why.into())
+        Self::NotSent(SendFault::UnknownHandler {
+            id: method.0,
+            name: None,
+        })
     }
 
     pub(crate) fn reply_not_sent(why: impl fmt::Display) -> Self {

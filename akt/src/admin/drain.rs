@@ -18,9 +18,7 @@ use crate::dispatch::task;
 
 pub(super) fn is_staying(state: &State) -> bool {
     state.drains.load(Ordering::SeqCst) == 0
-        && state
-            .unready()
-            .is_none_or(|reason| reason.status != "draining")
+        && state.unready().is_none_or(|reason| !reason.is_draining)
 }
 
 pub(super) async fn begin(state: &Arc<State>) -> ApiResult<()> {

@@ -53,6 +53,7 @@ pub(super) struct Unready {
     /// As the members table shows it.
     pub(super) status: &'static str,
     pub(super) explanation: String,
+    pub(super) is_draining: bool,
 }
 
 impl State {
@@ -112,12 +113,14 @@ impl State {
                 return Some(Unready {
                     status: "starting",
                     explanation: "starting".to_owned(),
+                    is_draining: false,
                 });
             }
         };
         Some(Unready {
             status: reason.label(),
             explanation: reason.to_string(),
+            is_draining: matches!(reason, NotReady::Draining),
         })
     }
 

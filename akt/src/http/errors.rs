@@ -23,7 +23,6 @@ use crate::pattern::throttle::{Rejected, ThrottleError};
 use crate::pattern::topic::TopicError;
 use crate::persistence::backup::BackupError;
 use crate::persistence::data::DataError;
-use crate::persistence::format::INVALID_KEY_LENGTH;
 use crate::projection::ProjectionError;
 use crate::remote::{LookupError, OperationError, ResolveError};
 use crate::system::{ScheduleError, SubscriptionError};
@@ -154,10 +153,7 @@ impl<E: HandlerError> From<TransactionError<E>> for Problem {
             TransactionError::Aborted { fault, .. } => Self::from_abort(fault),
             TransactionError::OutcomeUnknown(_) => Class::OUTCOME_UNKNOWN.into(),
             TransactionError::KeyReused => Class::KEY_REUSED.into(),
-            // Programs match on this variant for an invalid key, and it holds only a text.
-            TransactionError::Unsupported(reason) if reason.starts_with(INVALID_KEY_LENGTH) => {
-                Self::invalid("", reason)
-            }
+            TransactionError::InvalidKey(reason) => Self::invalid("", reason),
             TransactionError::Unsupported(reason) => Self::internal(reason),
         }
     }

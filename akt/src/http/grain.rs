@@ -166,8 +166,7 @@ fn decode<G: Grain>(
     static OUTSIDE: LazyLock<Origin> = LazyLock::new(|| Origin::Peer(Arc::default()));
     let call = InboundCall::plain(method.id, input).with_sink(sink);
     let call = call.with_origin(OUTSIDE.clone());
-    G::Protocol::decode(call)
-        .map_err(|rejected| Problem::bad_arguments(method.name, rejected.into_fault()))
+    G::Protocol::decode(call).map_err(Problem::bad_arguments)
 }
 
 /// Asks the grain's `#[on(call)]` hook whether the caller may read its events. Only a reply permits it.

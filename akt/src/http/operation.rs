@@ -286,7 +286,7 @@ pub(super) fn encode_with_causes(value: &impl Wire) -> Result<AlignedBuffer, Pro
 
 /// Decodes a request's value from the named encoding, and runs the checks of its type.
 pub(super) fn decode_input<T: Wire>(encoded: &[u8]) -> Result<T, Problem> {
-    let invalid = |error: NamedError| Problem::unreadable(&error.to_string());
+    let invalid = |error: NamedError| Problem::unreadable(&error);
     let value = T::decode_stored(encoded).map_err(invalid)?;
     check_input(&value, None).map_err(invalid)?;
     Ok(value)

@@ -11,8 +11,9 @@ use axum::response::{IntoResponse, Response};
 use serde_json::Value;
 
 use super::cause::Cause;
-use crate::actor::{AskFault, SendFault, StoreErrorKind, StreamError};
+use crate::actor::{AskFault, RejectedCall, SendFault, StoreErrorKind, StreamError};
 use crate::base::text::Sanitized;
+use crate::wire::NamedError;
 use crate::wire::json::{InputError, Rendered, Shape, Shapes, Variant};
 
 pub(super) const PROBLEM_JSON: &str = "application/problem+json";
@@ -152,34 +153,20 @@ impl Problem {
         problem
     }
 
-    /// Reports that the arguments of `method` cannot be decoded. An `Incompatible` fault has the text
-    /// `"method (reason)"`, whose reason is that of [`unreadable`](Self::unreadable).
-    pub(super) fn bad_arguments(method: &str, fault: AskFault) -> Self {
-        let text = match &fault {
-            AskFault::Incompatible { method: text, .. } => text,
-            // A type's check has refused its value.
-            AskFault::Decode(reason) => return Self::unreadable(reason),
-            _ => return Self::invalid("", fault),
-        };
-        let reason = text.strip_prefix(method);
-        let reason = reason.and_then(|rest| rest.strip_prefix(" (")?.strip_suffix(')'));
-        Self::unreadable(reason.unwrap_or(text))
+    /// Reports that a handler's arguments cannot be decoded.
+    pub(super) fn bad_arguments(rejected: RejectedCall) -> Self {
+        if let Some(error) = &rejected.invalid_value {
+            return Self::unreadable(error);
+        }
+        match rejected.into_fault() {
+            AskFault::Decode(reason) => Self::invalid("", reason),
+            fault => Self::invalid("", fault),
+        }
     }
 
-    /// Reports what the type's own reader has refused. It names the fields as ``"`a`: `b`: why"``.
-    ///
-    /// The path is parsed because it passes through `DecodeError::Version` and
-    /// `AskError::Incompatible`. Both carry only that text.
-    pub(super) fn unreadable(mut reason: &str) -> Self {
-        let mut path = Vec::new();
-        while let Some((name, rest)) = reason
-            .strip_prefix('`')
-            .and_then(|rest| rest.split_once("`: "))
-        {
-            path.push(name);
-            reason = rest;
-        }
-        Self::invalid(&path.join("."), reason)
+    /// Reports what the type's own reader or check has refused.
+    pub(super) fn unreadable(error: &NamedError) -> Self {
+        Self::invalid(&Vec::from_iter(error.path()).join("."), error.reason())
     }
 
     pub(super) fn invalid_key() -> Self {
@@ -383,7 +370,6 @@ impl Problem {
                 StoreErrorKind::OutcomeUnknown => Class::OUTCOME_UNKNOWN,
                 _ => return Self::internal(fault),
             },
-            _ if fault.is_unknown_handler() => Class::NOT_DELIVERED,
             AskFault::Incompatible { .. } | AskFault::Decode(_) | AskFault::Refused(_) => {
                 return Self::internal(fault).mark_incompatible();
             }
@@ -415,8 +401,8 @@ mod tests {
     fn idempotency_key_of_the_wrong_length_is_invalid_input() {
         for key in [String::new(), "k".repeat(1 << 16)] {
             let error = check_idempotency_key(key.as_bytes()).unwrap_err();
-            let unsupported = TransactionError::<String>::Unsupported(error.detail().clone());
-            assert_eq!(Problem::from(unsupported).status(), StatusCode::BAD_REQUEST);
+            let invalid = TransactionError::<String>::InvalidKey(error.detail().clone());
+            assert_eq!(Problem::from(invalid).status(), StatusCode::BAD_REQUEST);
             let problem = Problem::from_fault(SendFault::Store(error).into());
             assert_eq!(problem.status(), StatusCode::BAD_REQUEST);
         }

@@ -106,15 +106,12 @@ pub(crate) fn check_name(what: &str, name: &[u8]) -> Result<(), StoreError> {
     )))
 }
 
-/// Starts the text of the error of [`check_idempotency_key`].
-pub(crate) const INVALID_KEY_LENGTH: &str = "an idempotency key must have";
-
 pub(crate) fn check_idempotency_key(key: &[u8]) -> Result<(), StoreError> {
     if (1..=DURABLE_NAME_BYTES).contains(&key.len()) {
         return Ok(());
     }
     Err(StoreError::invalid_idempotency_key(format!(
-        "{INVALID_KEY_LENGTH} 1 to {DURABLE_NAME_BYTES} bytes, not {}",
+        "an idempotency key must have 1 to {DURABLE_NAME_BYTES} bytes, not {}",
         key.len()
     )))
 }

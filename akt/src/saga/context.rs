@@ -701,6 +701,7 @@ struct Recorded {
 /// Describes an error whose handler's type may have no text.
 fn describe<E>(error: TransactionError<E>) -> String {
     match error {
+        TransactionError::InvalidKey(reason) => reason.to_string(),
         TransactionError::Unsupported(reason) => format!("unsupported transaction: {reason}"),
         TransactionError::Aborted { fault, .. } | TransactionError::OutcomeUnknown(fault) => {
             fault.to_string()

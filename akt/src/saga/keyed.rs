@@ -68,6 +68,14 @@ pub(super) struct Caller {
     pub(super) key_record: KeyRecordSlot,
 }
 
+/// Returns `true` if the grain takes no idempotency keys, or lacks the handler.
+fn is_refusal(fault: &AskFault) -> bool {
+    matches!(
+        fault,
+        AskFault::Refused(_) | AskFault::NotSent(SendFault::UnknownHandler { .. })
+    )
+}
+
 impl KeyedAction {
     /// Returns `true` if the call's commit can depend on a record of its attempt.
     pub(super) fn needs_record(&self, system: &ActorSystem) -> bool {
@@ -132,10 +140,10 @@ impl KeyedAction {
                 AskFault::ReplyNotSent(_) => {
                     return Err(AttemptError::ResultLost(fault.to_string()));
                 }
-                AskFault::Refused(_) if self.is_of_unknown_kind => {
+                _ if self.is_of_unknown_kind && is_refusal(&fault) => {
                     match time::within(limits.without_key, self.ask_without_key()).await {
                         // The grain lacks the handler, and may have had it for an earlier ask.
-                        Some(Err(refusal @ AskFault::Refused(_))) => fault = refusal,
+                        Some(Err(refusal)) if is_refusal(&refusal) => fault = refusal,
                         asked => {
                             // Such a call takes effect at least once, with or without a restore.
                             attempt.may_have_run = false;

@@ -13,7 +13,7 @@ use crate::wire::{
     AlignedBuffer, Arguments, EncodeError, NamedError, NamedWriter, Purpose, Schema, Wire,
 };
 
-/// Fails with the first refusal, in the form ``"`order`: `discount`: the check's message"``.
+/// Fails with the first refusal, which has the check's message and the path to its field.
 ///
 /// If `value` is a handler's argument tuple, `arguments` supplies the names.
 pub(crate) fn check_input<T: Wire>(
@@ -34,6 +34,7 @@ fn run_checks(
         // The writer reports a refusal before the size, which always exceeds the limit.
         Ok(()) | Err(EncodeError::TooLarge { .. }) => Ok(()),
         Err(EncodeError::Failed(reason)) => Err(NamedError::new(reason)),
+        Err(EncodeError::Located(refusal)) => Err(refusal),
         Err(other) => Err(NamedError::new(other)),
     }
 }

@@ -200,7 +200,7 @@ impl<T: Schema> Wire for T {
         arguments: Option<&'static Arguments>,
     ) -> Result<Self, DecodeError> {
         check_size(bytes)?;
-        NamedReader::read(bytes, arguments).map_err(|error| version(type_name::<T>(), &error))
+        NamedReader::read(bytes, arguments).map_err(|error| version(type_name::<T>(), error))
     }
 
     fn decode_stored(bytes: &[u8]) -> Result<Self, NamedError> {
@@ -321,11 +321,8 @@ pub(crate) fn check_codecs<T: Wire>(value: &T) -> Result<(), EncodeError> {
 }
 
 #[cold]
-fn version(type_name: &'static str, error: &NamedError) -> DecodeError {
-    DecodeError::Version {
-        type_name,
-        reason: error.to_string().into(),
-    }
+fn version(type_name: &'static str, reason: NamedError) -> DecodeError {
+    DecodeError::Version { type_name, reason }
 }
 
 /// An infallible reply is serialized as the bare value, since there is no `Err` case.
@@ -388,7 +385,7 @@ impl<T: Schema> Wire for Result<T, Infallible> {
         check_size(bytes)?;
         read()
             .map(Ok)
-            .map_err(|error| version(type_name::<T>(), &error))
+            .map_err(|error| version(type_name::<T>(), error))
     }
 }
 

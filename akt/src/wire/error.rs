@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use rkyv::rancor::{Source, Trace};
 
+use super::NamedError;
+
 /// An error from serializing a value. Nothing was sent.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -38,6 +40,10 @@ pub enum EncodeError {
     /// The value's serializer, such as a custom codec, returned an error.
     #[error("failed to serialize message: {0}; check the value and any custom serializer")]
     Failed(Arc<str>),
+    /// A check has refused a field. Only the writer that runs the checks reports this.
+    #[doc(hidden)]
+    #[error(transparent)]
+    Located(NamedError),
 }
 
 impl EncodeError {
@@ -84,7 +90,7 @@ pub enum DecodeError {
         /// The type that was expected.
         type_name: &'static str,
         /// A description of the mismatch.
-        reason: Arc<str>,
+        reason: NamedError,
     },
 }
 

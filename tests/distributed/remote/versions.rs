@@ -95,7 +95,13 @@ async fn builds_that_agree_on_some_methods_can_call_those() -> TestResult {
     assert_ne!(ours, theirs);
     assert!(refused.not_delivered());
     let gone = soon(old.audit().into_future()).await.unwrap_err();
-    assert!(matches!(gone, AskError::Refused(_)), "{gone}");
+    assert!(
+        matches!(
+            gone,
+            AskError::NotSent(akt::actor::SendFault::UnknownHandler { .. })
+        ),
+        "{gone}"
+    );
     assert!(gone.to_string().contains("has no method `audit`"), "{gone}");
     assert_eq!(local.log().await?, [7], "what agrees arrived");
     Ok(())

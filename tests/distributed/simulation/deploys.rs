@@ -466,7 +466,13 @@ fn call_to_a_new_handler_is_transient() {
         let plain = far.refund().await.unwrap_err();
         let keyed = far.refund().idempotency_key("k").await.unwrap_err();
         for error in [plain, keyed, fault] {
-            assert!(matches!(error, AskError::Refused(_)), "{error:?}");
+            assert!(
+                matches!(
+                    error,
+                    AskError::NotSent(akt::actor::SendFault::UnknownHandler { .. })
+                ),
+                "{error:?}"
+            );
             assert!(error.is_transient() && error.not_delivered(), "{error}");
         }
 

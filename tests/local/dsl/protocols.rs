@@ -223,7 +223,15 @@ async fn protocol_version_mismatch_is_detected_by_types() -> TestResult {
         "{post:?}"
     );
     let close = soon(newer.close()).await;
-    assert!(matches!(close, Err(AskError::Refused(_))), "{close:?}");
+    assert!(
+        matches!(
+            close,
+            Err(AskError::NotSent(
+                akt::actor::SendFault::UnknownHandler { .. }
+            ))
+        ),
+        "{close:?}"
+    );
     let other = here
         .remote
         .lookup::<dyn releases::Other>(there.addr(), "till");

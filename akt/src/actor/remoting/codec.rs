@@ -419,17 +419,15 @@ struct Awaited<T, E> {
     method: &'static Method,
 }
 
-/// Replaces the method ID in a fault with its name, which a peer without the method cannot
-/// know.
+/// Adds the method's name to a fault of a peer that lacks the method, and so cannot know its name.
 #[cold]
-fn with_method_name(method: &Method, fault: AskFault) -> AskFault {
-    match fault {
-        AskFault::Refused(why) => {
-            let id = format!("{:?}", method.id);
-            AskFault::Refused(why.replace(&id, method.name).into())
-        }
-        other => other,
+fn with_method_name(method: &Method, mut fault: AskFault) -> AskFault {
+    if let AskFault::NotSent(SendFault::UnknownHandler { id, name }) = &mut fault
+        && method.answers(MethodId(*id))
+    {
+        *name = Some(method.name.into());
     }
+    fault
 }
 
 impl<T: Send, E: Send> PendingReply for Awaited<T, E> {
@@ -593,31 +591,25 @@ impl InboundCall {
         if self.is_from_outside()
             && let Err(refusal) = <R as Codec<A>>::check(&arguments, &method.arguments)
         {
-            return Err(self.refused_by_check(method, &refusal));
+            return Err(self.refused_by_check(method, refusal));
         }
         Ok((arguments, self.take_reply::<R, T, E>()))
     }
 
     #[cold]
     fn with_unknown_argument(&mut self, unknown: UnknownArgument) -> RejectedCall {
-        RejectedCall {
-            sink: self.sink.take(),
-            fault: unknown.fault().into(),
-            expected: None,
-            unknown_argument: Some(Box::new(unknown)),
-        }
+        let mut rejected = self.rejected(unknown.fault().into());
+        rejected.unknown_argument = Some(Box::new(unknown));
+        rejected
     }
 
     #[cold]
-    fn refused_by_check(&mut self, method: &Method, refusal: &NamedError) -> RejectedCall {
+    fn refused_by_check(&mut self, method: &Method, refusal: NamedError) -> RejectedCall {
         // The reason is not logged, because it may quote the value.
         tracing::debug!(handler = method.name, "a type's check has refused a call");
-        RejectedCall {
-            sink: self.sink.take(),
-            fault: AskFault::Decode(refusal.to_string().into()),
-            expected: None,
-            unknown_argument: None,
-        }
+        let mut rejected = self.rejected(AskFault::Decode(refusal.to_string().into()));
+        rejected.invalid_value = Some(refusal);
+        rejected
     }
 
     #[inline]
@@ -648,19 +640,19 @@ impl InboundCall {
             ours,
             theirs: self.fingerprint,
         };
-        let fault = match error {
+        let fault = match &error {
             None => incompatible(method.name.into()),
             Some(DecodeError::Version { reason, .. }) => {
                 incompatible(format!("{} ({reason})", method.name).into())
             }
             Some(error) => AskFault::Decode(error.to_string().into()),
         };
-        RejectedCall {
-            sink: self.sink.take(),
-            fault,
-            expected: Some(expected),
-            unknown_argument: None,
+        let mut rejected = self.rejected(fault);
+        rejected.expected = Some(expected);
+        if let Some(DecodeError::Version { reason, .. }) = error {
+            rejected.invalid_value = Some(reason);
         }
+        rejected
     }
 
     /// Rejects a call that only a durable actor or a grain can take.
@@ -694,6 +686,7 @@ impl InboundCall {
             fault,
             expected: None,
             unknown_argument: None,
+            invalid_value: None,
         }
     }
 }
@@ -707,6 +700,9 @@ pub struct RejectedCall {
     pub(crate) expected: Option<Signature>,
     /// Set if the call sets an argument that the handler lacks.
     unknown_argument: Option<Box<UnknownArgument>>,
+    /// Set if an argument does not fit its type, or fails its type's check.
+    #[allow(dead_code, reason = "only the HTTP API reads it")]
+    pub(crate) invalid_value: Option<NamedError>,
 }
 
 impl RejectedCall {

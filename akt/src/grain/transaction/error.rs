@@ -48,6 +48,8 @@ pub enum TransactionError<E> {
     OutcomeUnknown(AskFault),
     /// The idempotency key was first used for other calls or arguments, or by another user or client.
     KeyReused,
+    /// The idempotency key is empty or too long.
+    InvalidKey(Arc<str>),
     /// These calls cannot form a transaction, or the store does not support transactions.
     Unsupported(Arc<str>),
 }
@@ -59,7 +61,9 @@ impl<E> TransactionError<E> {
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Aborted { fault, .. } | Self::OutcomeUnknown(fault) => fault.is_transient(),
-            Self::Handler { .. } | Self::KeyReused | Self::Unsupported(_) => false,
+            Self::Handler { .. } | Self::KeyReused | Self::InvalidKey(_) | Self::Unsupported(_) => {
+                false
+            }
         }
     }
 
@@ -81,7 +85,6 @@ impl<E> TransactionError<E> {
     /// Returns the error of a transaction that is known to be aborted, after a fault of this call.
     pub(super) fn aborted(index: Option<usize>, fault: AskFault) -> Self {
         match fault {
-            fault if fault.is_unknown_handler() => Self::Aborted { index, fault },
             AskFault::Refused(reason) => Self::Unsupported(reason),
             AskFault::Store(error) if error.kind() == StoreErrorKind::Config => {
                 Self::Unsupported(Arc::clone(error.detail()))
@@ -123,6 +126,7 @@ impl<E: fmt::Display> fmt::Display for TransactionError<E> {
             Self::KeyReused => {
                 f.write_str("the idempotency key was first used for another transaction")
             }
+            Self::InvalidKey(reason) => f.write_str(reason),
             Self::Unsupported(reason) => write!(f, "unsupported transaction: {reason}"),
         }
     }

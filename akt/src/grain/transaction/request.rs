@@ -128,7 +128,7 @@ impl<T, E> Transaction<T, E> {
         }
         if let Some(key) = &self.key {
             let checked = check_idempotency_key(key);
-            checked.map_err(|error| TransactionError::Unsupported(error.detail().clone()))?;
+            checked.map_err(|error| TransactionError::InvalidKey(error.detail().clone()))?;
             encoded.identify();
         }
         let (Some(begin), Some(coordinator)) = (encoded.begin(), encoded.coordinator()) else {

@@ -15,7 +15,9 @@
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::wire::differences::SkippedSetField;
-use crate::wire::{AlignedBuffer, DecodeError, EncodeError, Encoding, Marking, Wire, fingerprint};
+use crate::wire::{
+    AlignedBuffer, DecodeError, EncodeError, Encoding, Marking, NamedError, Wire, fingerprint,
+};
 
 /// The format tag of a queue in format 2.
 pub(super) const FORMAT_2: u64 = u64::from_le_bytes(*b"akt.dq.2");
@@ -77,7 +79,9 @@ impl<'a> Record<'a> {
             Encoding::Archived if self.fingerprint == fingerprint::<M>() => M::decode(self.payload),
             Encoding::Archived => Err(DecodeError::Version {
                 type_name: std::any::type_name::<M>(),
-                reason: "stored without field names, so only the original type can read it".into(),
+                reason: NamedError::new(
+                    "stored without field names, so only the original type can read it",
+                ),
             }),
         }
     }

@@ -29,8 +29,6 @@ pub(super) fn is_outage<E>(error: &AskError<E>) -> bool {
             AskError::Stopped | AskError::NotSent(SendFault::NoSuchActor) => false,
             _ => is_outage(fault),
         },
-        // A deploy that adds the handler has not reached the consumer's node yet.
-        AskError::Refused(_) if error.is_unknown_handler() => true,
         AskError::Handler(_)
         | AskError::Internal(_)
         | AskError::Panicked

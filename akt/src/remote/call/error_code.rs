@@ -39,6 +39,8 @@ const DATACENTER_UNREACHABLE: u32 = 26;
 const DATACENTER_TABLE_STALE: u32 = 27;
 const WRONG_DATACENTER: u32 = 28;
 const GRAIN_DELETED: u32 = 29;
+/// The header's `method` is the handler's ID, and the text is its name or empty.
+const UNKNOWN_HANDLER: u32 = 30;
 /// A flag on the code of the error that a forwarded ask failed with.
 const FORWARD_FAILED: u32 = 1 << 16;
 
@@ -145,6 +147,11 @@ fn send_code(fault: &SendFault, header: &mut Header, text: &mut Arc<str>) -> u32
             header.fingerprint = UNKNOWN_ARGUMENT;
             with_text(text, why, BACKPRESSURE)
         }
+        SendFault::UnknownHandler { id, name } => {
+            header.method = *id;
+            *text = name.clone().unwrap_or_default();
+            UNKNOWN_HANDLER
+        }
         SendFault::NoGrains => NO_GRAINS,
         SendFault::NoSuchGrainKind => NO_SUCH_GRAIN_KIND,
         SendFault::GrainMoving => GRAIN_MOVING,
@@ -212,6 +219,10 @@ pub(crate) fn fault_of(frame: &Frame) -> AskFault {
         DATACENTER_TABLE_STALE => SendFault::DatacenterTableStale.into(),
         WRONG_DATACENTER => SendFault::WrongDatacenter(text()).into(),
         GRAIN_DELETED => SendFault::GrainDeleted.into(),
+        UNKNOWN_HANDLER => AskFault::NotSent(SendFault::UnknownHandler {
+            id: method,
+            name: Some(text()).filter(|name| !name.is_empty()),
+        }),
         TIMEOUT => AskFault::Timeout,
         STOPPED => AskFault::Stopped,
         NO_REPLY => AskFault::NoReply,
@@ -300,6 +311,18 @@ mod tests {
             };
             assert_eq!(read(frame(stored, &[], b"why")), fault);
             assert_eq!(read(fault_frame(Header::new(Kind::Fault), &fault)), fault);
+        }
+    }
+
+    #[test]
+    fn unknown_handler_is_recognized_without_its_text() {
+        for name in [None, Some("audit".into())] {
+            let fault = AskFault::NotSent(SendFault::UnknownHandler { id: 7, name });
+            assert_eq!(read(fault_frame(Header::new(Kind::Fault), &fault)), fault);
+            assert!(fault.is_transient() && fault.not_delivered());
+
+            let imitation = AskFault::Refused(fault.to_string().into());
+            assert!(!imitation.is_transient() && !imitation.not_delivered());
         }
     }
 

@@ -16,14 +16,30 @@ use crate::wire::schema_std::{RESULT, RESULTS};
 use crate::wire::{CodecError, Schema};
 
 /// An error from reading a value in the named encoding.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text}")]
-pub struct NamedError {
-    text: Box<str>,
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NamedError(Box<Unreadable>);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Unreadable {
+    reason: Box<str>,
+    /// The fields around the value, from the innermost to the outermost.
+    fields: Vec<Box<str>>,
     is_newer: bool,
-    /// The text may contain a part of the value.
+    /// The reason may contain a part of the value.
     quotes_value: bool,
 }
+
+/// Writes the error as ``"`order`: `discount`: the reason"``.
+impl fmt::Display for NamedError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for field in self.path() {
+            write!(f, "`{field}`: ")?;
+        }
+        f.write_str(self.reason())
+    }
+}
+
+impl std::error::Error for NamedError {}
 
 /// The length at which an error stops adding context, since the sender controls the nesting depth.
 const TEXT_BYTES: usize = 256;
@@ -35,28 +51,38 @@ pub(crate) fn room() -> Cell<usize> {
 
 impl NamedError {
     pub(crate) fn new(why: impl fmt::Display) -> Self {
-        Self {
-            text: why.to_string().into(),
+        Self(Box::new(Unreadable {
+            reason: why.to_string().into(),
+            fields: Vec::new(),
             is_newer: false,
             quotes_value: false,
-        }
+        }))
+    }
+
+    /// Returns the names of the fields that lead to the value, from the outermost one.
+    pub(crate) fn path(&self) -> impl Iterator<Item = &str> {
+        self.0.fields.iter().rev().map(|field| &**field)
+    }
+
+    /// Returns what is wrong with the value.
+    pub(crate) fn reason(&self) -> &str {
+        &self.0.reason
     }
 
     /// Returns `true` if the value is well formed, but has a later version or an unknown variant.
     #[cfg(feature = "persistence")]
     pub(crate) fn is_newer(&self) -> bool {
-        self.is_newer
+        self.0.is_newer
     }
 
-    fn newer_if(self, is_newer: bool) -> Self {
-        Self { is_newer, ..self }
+    fn newer_if(mut self, is_newer: bool) -> Self {
+        self.0.is_newer = is_newer;
+        self
     }
 
-    fn quoting_value(self) -> Self {
-        Self {
-            quotes_value: true,
-            ..self
-        }
+    fn quoting_value(mut self) -> Self {
+        self.0.quotes_value = true;
+        self
     }
 
     /// Wraps a codec's error.
@@ -64,7 +90,7 @@ impl NamedError {
     pub(crate) fn of_codec(error: impl fmt::Display) -> Self {
         let error = Self::new(error);
         // serde reports this only as text.
-        let is_newer = error.text.contains("unknown variant `");
+        let is_newer = error.reason().contains("unknown variant `");
         error.newer_if(is_newer).quoting_value()
     }
 
@@ -125,14 +151,20 @@ impl NamedError {
 
     #[cold]
     fn within(mut self, name: &str) -> Self {
-        if self.quotes_value && name.contains(REDACTED) {
-            self.text = "the redacted value does not fit its type".into();
+        if self.0.quotes_value && name.contains(REDACTED) {
+            self.0.reason = "the redacted value does not fit its type".into();
+            self.0.fields.clear();
         }
-        if self.text.len() > TEXT_BYTES {
-            return self;
+        let path: usize = self.path().map(|field| field.len() + "``: ".len()).sum();
+        if path + self.reason().len() <= TEXT_BYTES {
+            self.add_field(present(name));
         }
-        self.text = format!("`{}`: {}", present(name), self.text).into();
         self
+    }
+
+    /// Adds the name of the field that contains what the error describes so far.
+    pub(super) fn add_field(&mut self, name: &str) {
+        self.0.fields.push(name.into());
     }
 }
 

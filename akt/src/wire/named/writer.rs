@@ -12,7 +12,9 @@ use crate::wire::named::marks::{MARK, Marking, equal_but_for_marks};
 use crate::wire::named::names::{compared, present};
 use crate::wire::named::{Arguments, Part, Tag};
 use crate::wire::schema_std::RESULT;
-use crate::wire::{AlignedBuffer, Causes, EncodeError, Purpose, ReadBack, Schema, WireFailure};
+use crate::wire::{
+    AlignedBuffer, Causes, EncodeError, NamedError, Purpose, ReadBack, Schema, WireFailure,
+};
 
 /// The serializer for the named encoding. Used by code that `#[message]` generates.
 pub struct NamedWriter<'a> {
@@ -86,11 +88,14 @@ impl<'a> NamedWriter<'a> {
     #[cold]
     pub(crate) fn locate_refusal(&mut self, name: &str) {
         let name = present(name);
-        if self.out.purpose() == Purpose::Check
-            && name.parse::<usize>().is_err()
-            && let Some(EncodeError::Failed(reason)) = &mut self.fault
-        {
-            *reason = format!("`{name}`: {reason}").into();
+        if self.out.purpose() != Purpose::Check || name.parse::<usize>().is_ok() {
+            return;
+        }
+        if let Some(EncodeError::Failed(reason)) = &self.fault {
+            self.fault = Some(EncodeError::Located(NamedError::new(reason)));
+        }
+        if let Some(EncodeError::Located(refusal)) = &mut self.fault {
+            refusal.add_field(name);
         }
     }
 
