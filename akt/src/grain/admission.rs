@@ -205,6 +205,10 @@ impl Host {
         let Some(admission) = self.admission() else {
             return Ok(());
         };
+        debug_assert!(
+            !entry.admission.is_queued.load(Ordering::Acquire),
+            "only the party that dequeues a grain activates it"
+        );
         let waiter = || {
             // Set before the lane can see the waiter.
             entry.admission.is_queued.store(true, Ordering::Release);

@@ -194,6 +194,10 @@ impl Host {
     }
 
     pub(super) fn forget(&self, entry: &Entry) {
+        debug_assert!(
+            entry.activation().is_none(),
+            "an entry is removed only when it has no activation"
+        );
         if let Some(shard) = entry.shard.get() {
             *shard.lock() = None;
         }
@@ -224,6 +228,15 @@ impl Host {
             grant = Some(Arc::clone(&lock.grant));
             *own = Some(lock);
         }
+        debug_assert!(
+            entry.activation().is_none(),
+            "an activation has ended before the next one starts"
+        );
+        debug_assert_eq!(
+            grant.is_some(),
+            entry.is_strict(),
+            "a strict grain runs only under a lease"
+        );
         self.enter(entry, claimed, entrance)?;
         // Counted first, because the activation can end on another worker before `spawn` returns.
         self.active.fetch_add(1, Ordering::Relaxed);
@@ -321,7 +334,8 @@ impl Host {
         // It may have been stopped before its load.
         drop(entry.admission.take_permit());
         self.resume(entry, None, Entrance::ACCEPTED);
-        self.active.fetch_sub(1, Ordering::Relaxed);
+        let was_active = self.active.fetch_sub(1, Ordering::Relaxed);
+        debug_assert!(was_active > 0, "an activation ends once");
     }
 
     /// Like [`advance`](Self::advance), but starts a handoff if the messages must be held.

@@ -89,6 +89,10 @@ impl List {
                 rows.pop_last();
             }
         }
+        debug_assert!(
+            rows.len() <= capacity,
+            "a member keeps only the first keys of a page"
+        );
     }
 
     async fn read_here(&self, service: &Service) -> Result<Rows, OperationError> {

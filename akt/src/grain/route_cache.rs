@@ -73,8 +73,16 @@ impl RouteCache {
         if hosts.is_empty() {
             return None;
         }
+        debug_assert!(
+            (1..1 << (u64::BITS - u16::BITS)).contains(&view.epoch.0),
+            "an epoch fits the packed word, and differs from that of an empty cache"
+        );
         let cached = CachedOwner::unpack(self.owner.load(Ordering::Relaxed));
         if cached.epoch == view.epoch {
+            debug_assert!(
+                usize::from(cached.position) < hosts.len(),
+                "the hosts are fixed for an epoch"
+            );
             return Some(&hosts.get(usize::from(cached.position))?.sender);
         }
         let owner = view.layout.owner(kind, key.as_slice())?;

@@ -81,6 +81,10 @@ impl Budget {
 
 impl Limit {
     fn lower(&mut self, pressure: u32, grains: usize, now: Instant) {
+        debug_assert!(
+            pressure > self.peak && pressure >= AT_THRESHOLD,
+            "only a new peak at or above the threshold lowers the limit"
+        );
         // Half of the smallest cut, so that a fluctuation or a cut in progress does not count.
         let has_fewer = grains < self.grains_at_peak - self.grains_at_peak / 20;
         self.cuts_per_point = if has_fewer {

@@ -134,8 +134,17 @@ impl Queue {
     /// Removes the first entry. Returns it if it is the least recently used, and otherwise discards
     /// it or queues it again.
     pub(super) fn pop(&mut self, now: Tick) -> Option<Arc<Entry>> {
+        debug_assert_eq!(
+            self.by_tick.is_empty(),
+            self.len == 0,
+            "each entry is counted once"
+        );
         let mut first = self.by_tick.first_entry()?;
         let queued_at = *first.key();
+        debug_assert!(
+            !first.get().is_empty(),
+            "an empty list would hide the later entries"
+        );
         let weak = first.get_mut().pop_front()?;
         if first.get().is_empty() {
             first.remove();

@@ -350,6 +350,10 @@ impl Coordinator {
         if let Some(layout) = layout {
             let layout = self.with_stateless(roster, layout);
             view.other_hosts = self.other_hosts(&layout);
+            debug_assert!(
+                view.other_hosts.is_sorted_by_key(|host| host.node),
+                "a route finds its host by binary search"
+            );
             view.layout = Arc::new(layout);
             view.remember(&old.layout);
             self.report_hosts(roster, &view.layout);
@@ -415,12 +419,20 @@ impl Coordinator {
         }
         self.publish(&mut state, view);
         self.progress.send_modify(|progress| {
+            debug_assert!(
+                progress.agreed_round < round,
+                "rounds end in the order of their starts"
+            );
             progress.agreed_epoch = epoch;
             progress.agreed_round = round;
         });
     }
 
     fn publish(&self, state: &mut State, view: View) {
+        debug_assert!(
+            view.can_follow(&self.view()),
+            "epochs only rise, and claims and cached routes hold for a whole epoch"
+        );
         let epoch = view.epoch;
         let old = self.view.swap(Arc::new(view));
         state.retired.retain(|view| view.strong_count() > 0);
@@ -515,6 +527,12 @@ impl Coordinator {
 impl View {
     pub(super) fn is_settled(&self) -> bool {
         self.history.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    fn can_follow(&self, old: &Self) -> bool {
+        let is_unchanged =
+            self.identity() == old.identity() && Arc::ptr_eq(&self.other_hosts, &old.other_hosts);
+        self.epoch > old.epoch || (self.epoch == old.epoch && is_unchanged)
     }
 
     /// Adds a replaced layout to the history. Until this view is settled, a grain may still be active

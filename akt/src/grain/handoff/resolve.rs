@@ -132,6 +132,11 @@ async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<Entry
 /// Returns `true` if every other participant has granted the claim. Asking only the previous owner
 /// would not do: it may not have received the grain yet, or this node may never have seen its layout.
 async fn claim(coordinator: &Coordinator, view: &View, entry: &Entry) -> bool {
+    debug_assert_eq!(
+        entry.owner_in(&view.layout),
+        Some(coordinator.me),
+        "only the owner claims a grain"
+    );
     let claim = Request::Claim {
         digest: view.layout.digest,
         kind: entry.kind(),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::actor::{AskFault, InboundCall, StopKind};
 use crate::base::{limits, time};
 use crate::dispatch::task;
-use crate::grain::handoff::Coordinator;
+use crate::grain::handoff::{Coordinator, View};
 use crate::grain::proto::{Request, Response, Status};
 use crate::grain::service::Service;
 use crate::remote::NodeId;
@@ -146,7 +146,23 @@ async fn claim(service: &Service, from: NodeId, digest: u64, kind: KindId, key: 
         let entry = service.entry(kind, key);
         super::canceled::limit_drains(coordinator, &coordinator.snapshot(), entry.into_iter());
     }
-    released == Some(true)
+    let is_granted = released == Some(true);
+    debug_assert!(
+        !is_granted || has_given_up(service, &view, kind, key),
+        "a node grants a claim only after its own activation has ended"
+    );
+    is_granted
+}
+
+/// Returns `false` if `view` is current and places the grain elsewhere, but it is active here.
+fn has_given_up(service: &Service, view: &View, kind: KindId, key: &[u8]) -> bool {
+    let coordinator = service.coordinator();
+    // Each host owns its own activations of a stateless worker.
+    let is_misplaced = service.entry(kind, key).is_some_and(|entry| {
+        entry.activation().is_some() && entry.owner_in(&view.layout) != Some(coordinator.me)
+    });
+    // The epoch is compared last, because a newer view can admit the grain again.
+    !is_misplaced || coordinator.view().epoch != view.epoch
 }
 
 fn done_if(done: bool) -> Response {

@@ -257,6 +257,7 @@ impl Link {
 impl Drop for Link {
     fn drop(&mut self) {
         let ended = self.links.running.lock().remove(&self.session);
+        debug_assert!(ended.is_some(), "a session has one link");
         if let Some(ended) = ended {
             let _ = ended.set(());
         }

@@ -304,6 +304,10 @@ impl Session {
         }
         state.queued_bytes -= bytes;
         if state.queue.is_empty() {
+            debug_assert!(
+                state.queued_bytes == 0 && state.changed.is_empty(),
+                "a notice is withheld only while an earlier one is queued"
+            );
             state.queue.shrink_to(RESPONSE_EVENTS);
         }
         Some(events)

@@ -309,7 +309,12 @@ impl<M, A: Activation<M>> Slot<A, M> {
 
     /// Puts back a message from [`Slot::pop_or_remove`].
     pub(super) fn push_front(&self, message: M) {
-        if let State::Held(backlog) = &mut *self.state.lock() {
+        let mut state = self.state.lock();
+        debug_assert!(
+            matches!(*state, State::Held(_)),
+            "only the party that took a message can activate or remove a held slot"
+        );
+        if let State::Held(backlog) = &mut *state {
             backlog.given_back.push_front(message);
         }
     }
@@ -428,9 +433,12 @@ impl<M, A: Activation<M>> Slot<A, M> {
 
     /// Saves a message that the stopping activation did not handle for the next activation.
     pub(super) fn inherit(&self, message: M) {
-        Self::backlog(&mut self.state.lock())
-            .given_back
-            .push_back(message);
+        let mut state = self.state.lock();
+        debug_assert!(
+            !matches!(*state, State::Empty | State::Held(_)),
+            "an activation returns its messages before it reports its end"
+        );
+        Self::backlog(&mut state).given_back.push_back(message);
     }
 
     /// Takes the backlog of a failed activation, to be treated like its mailbox. Later messages are
@@ -459,6 +467,10 @@ impl<M, A: Activation<M>> Slot<A, M> {
             *state = State::Active(activation.clone());
             return true;
         }
+        debug_assert!(
+            backlog.len() > 0,
+            "a slot is fed only until its backlog is empty"
+        );
         mark(activation);
         was_full && !backlog.is_full(room)
     }
@@ -502,6 +514,10 @@ impl<M, A: Activation<M>> Slot<A, M> {
         removed: impl FnOnce(),
     ) -> Aftermath<A::Fault, M> {
         let mut state = self.state.lock();
+        debug_assert!(
+            !matches!(*state, State::Empty),
+            "a slot leaves `Empty` with its first message"
+        );
         let mut backlog = match std::mem::replace(&mut *state, State::Removed) {
             State::Fed(_, backlog) | State::Ending(_, backlog) | State::Held(backlog)
                 if backlog.len() > 0 =>

@@ -168,6 +168,11 @@ impl<'a> Term<'a> {
                 pause_after(self.kind, &error).await;
             }
         }
+        debug_assert_eq!(
+            self.log.is_some(),
+            self.kind.spec.limits.longest_period().is_some(),
+            "a term with rates knows the earlier starts before it starts a task"
+        );
         loop {
             let now = self.now();
             let expiry = self.kind.queue.lock().expire(now);

@@ -126,6 +126,10 @@ impl Drop for Slot {
     fn drop(&mut self) {
         let share = self.slots.share;
         let mut state = self.slots.state.lock();
+        debug_assert!(
+            state.held.contains_key(&self.key),
+            "each slot counts toward the share of its key"
+        );
         state.free += 1;
         if let Some(held) = state.held.get_mut(&self.key) {
             *held -= 1;

@@ -29,7 +29,8 @@ pub(super) struct Probe<'a> {
 
 impl Drop for Probe<'_> {
     fn drop(&mut self) {
-        self.grains.0.lock().remove(self.key);
+        let mark = self.grains.0.lock().remove(self.key);
+        debug_assert!(mark.is_some(), "a stalled grain has one probe");
     }
 }
 
@@ -115,6 +116,10 @@ impl Drop for PatientClaim<'_> {
         let Some(grain) = grains.get_mut(self.key) else {
             return;
         };
+        debug_assert!(
+            (1..=self.claims.most_per_grain).contains(&grain.pending),
+            "a grain has only a few patient claims"
+        );
         grain.pending -= 1;
         grain.waiters.pop_front();
         // A woken attempt may go to another node, so the last claim wakes all.

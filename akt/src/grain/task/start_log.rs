@@ -160,6 +160,11 @@ impl StartLog {
         if !std::mem::take(&mut self.is_changed) {
             return Ok(());
         }
+        debug_assert_eq!(
+            self.last.starting.len(),
+            self.last.jobs.len(),
+            "the next scheduler finds the job of each attempt that is starting"
+        );
         let mut write = self.next_write.clone();
         self.next_write.sequence += 1;
         // This comes first, so that the write does not delete a page that it also puts.

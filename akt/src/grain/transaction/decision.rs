@@ -67,6 +67,7 @@ pub(super) async fn decide(
         }
         Resolution::Aborted(aborted())
     };
+    debug_assert!(voters.waiting.is_empty(), "every voter has the decision");
     // Only now is the response true.
     let _ = part.request.response.set(sent);
     Ok(resolution)
@@ -157,6 +158,11 @@ async fn commit(
         voters.waiting.len(),
         voters.writes.len() + voters.reads.len(),
         "every grain is still locked, and the store checks its row"
+    );
+    debug_assert_eq!(
+        voters.entities.len(),
+        voters.waiting.len() + 1,
+        "the commit covers the coordinator and every voter"
     );
     let mut key_record = None;
     let committed = async {

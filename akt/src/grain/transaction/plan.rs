@@ -306,6 +306,12 @@ impl<T, E> EncodedTransaction<T, E> {
     /// Returns `None` if there are no calls.
     pub(crate) fn begin(&self) -> Option<Begin> {
         let (first, others) = self.list.calls.split_first()?;
+        debug_assert!(
+            others
+                .first()
+                .is_none_or(|next| first.call.lock_order() < next.call.lock_order()),
+            "the first grain in lock order coordinates"
+        );
         let role = Role::Coordinate {
             identity: self.identity.clone(),
             others: others.iter().map(|other| other.call.clone()).collect(),

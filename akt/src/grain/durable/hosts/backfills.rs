@@ -118,6 +118,10 @@ pub(crate) async fn advance(
     from: &Backfill,
     to: &Backfill,
 ) -> Result<(), StoreError> {
+    debug_assert!(
+        from.next.is_some() && to.began == from.began,
+        "only `begin` starts a pass, because it checks the hosts"
+    );
     let mut delays = BACKOFF.delays();
     for _ in 0..ATTEMPTS {
         let row = list::row(store).await?;

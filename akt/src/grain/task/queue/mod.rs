@@ -172,6 +172,15 @@ impl Queue {
         }
         self.waiting.insert(position, Box::new(entry));
         self.positions.insert(record, position);
+        debug_assert!(
+            self.len() <= self.capacity,
+            "a full queue drops a task for each new one"
+        );
+        debug_assert_eq!(
+            self.positions.len(),
+            self.len(),
+            "a record waits in one place"
+        );
         self.newest = self.newest.max(position.since);
         self.update(position.key, &|key| {
             key.waiting += 1;
@@ -240,6 +249,12 @@ impl Queue {
     /// [`hold`](Self::hold).
     pub(super) fn pop(&mut self, key: LimitKey) -> Option<Entry> {
         let oldest = self.positions_of(key).next()?;
+        debug_assert!(
+            self.keys
+                .get(&key)
+                .is_some_and(|key| key.usage.is_below(self.limits.per_key)),
+            "only a key within its limits has a turn"
+        );
         self.counter += 1;
         let turn = self.last_turn();
         self.update(key, &|key| {
@@ -328,6 +343,10 @@ impl Queue {
 
     fn count(&mut self, key: LimitKey, change: &dyn Fn(&mut Usage)) {
         change(&mut self.total);
+        debug_assert!(
+            self.total.starting <= self.total.running,
+            "an attempt counts toward the rates until it has begun or was skipped"
+        );
         self.update(key, &|key| change(&mut key.usage));
     }
 
