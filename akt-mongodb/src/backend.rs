@@ -7,8 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use akt::persistence::StoreError;
 use akt::persistence::store::STORE_BATCH_BYTES;
 use akt::persistence::store::{
-    Activation, Claimed, EntityId, Event, PageLimit, Positions, ProjectionStore, Record, SLICES,
-    SliceRange, Store, StoreFuture, Write, WriteOutcome,
+    EntityId, Event, PageLimit, Positions, Record, SLICES, SliceRange, StoreFuture,
 };
 use mongodb::bson::{Document, Timestamp, doc};
 use mongodb::options::{DatabaseOptions, ReadConcern};
@@ -117,14 +116,8 @@ impl Backend {
             shared: Arc::new(shared),
         }
     }
-}
 
-impl Store for Backend {
-    fn id(&self) -> u64 {
-        self.id
-    }
-
-    fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
+    pub(crate) fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
         Box::pin(async move {
             let hello = self
                 .database
@@ -136,40 +129,7 @@ impl Store for Backend {
         })
     }
 
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        Box::pin(self.activate_all(entities))
-    }
-
-    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        self.commit_transactions(writes.into_iter().map(|write| vec![write]).collect())
-    }
-
-    fn commit_transactions(
-        &self,
-        transactions: Vec<Vec<Write>>,
-    ) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        Box::pin(self.commit_all(transactions))
-    }
-
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.event_page(entity, after, PageLimit::of_count(limit))
-    }
-
-    fn event_page<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: PageLimit,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        Box::pin(self.undeleted_events(entity, after, limit))
-    }
-
-    fn slice_events<'a>(
+    pub(crate) fn slice_events<'a>(
         &'a self,
         kind: &'a str,
         ranges: &'a [SliceRange],
@@ -210,11 +170,7 @@ impl Store for Backend {
         })
     }
 
-    fn projections(&self) -> &dyn ProjectionStore {
-        self
-    }
-
-    fn due<'a>(
+    pub(crate) fn due<'a>(
         &'a self,
         entity: &'a EntityId,
         now: u64,
@@ -225,15 +181,5 @@ impl Store for Backend {
             .sort(doc! { "name": 1 })
             .limit(limit);
         Box::pin(self.fetch_records(query))
-    }
-
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
-        Box::pin(self.claim_due(kind, now, until, limit))
     }
 }

@@ -9,7 +9,8 @@ use akt::persistence::StoreErrorKind::OutcomeUnknown;
 use akt::persistence::store::STORE_TIMEOUT;
 use akt::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
-    ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value,
+    ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFeature, StoreFuture, StoredProjection,
+    Value,
 };
 use futures_util::TryStreamExt;
 use mongodb::bson::oid::ObjectId;
@@ -32,7 +33,7 @@ pub(crate) struct Starts {
 }
 
 fn no_sql() -> StoreError {
-    invalid("the MongoDB store has no SQL")
+    StoreError::unsupported(StoreFeature::Sql)
 }
 
 pub(crate) fn projection(document: &Document) -> Result<StoredProjection, StoreError> {
@@ -262,7 +263,15 @@ impl ProjectionStore for Backend {
         )
     }
 
-    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+    fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    fn save_on_timeline(
+        &self,
+        write: ProjectionWrite,
+        _: Option<u64>,
+    ) -> StoreFuture<'_, SaveOutcome> {
         Box::pin(async move {
             if !write.statements.is_empty() {
                 return Err(no_sql());
@@ -306,7 +315,7 @@ impl ProjectionStore for Backend {
         kind: &'a str,
         from: &'a [u8],
         limit: usize,
-    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+    ) -> StoreFuture<'a, Vec<EntityHistory>> {
         let filter =
             doc! { "type": layout::ENTITY, "kind": kind, "key": { "$gte": hex::encode(from) } };
         let has_state = doc! { "$eq": [{ "$type": "$state" }, "binData"] };
@@ -333,7 +342,7 @@ impl ProjectionStore for Backend {
             for row in &rows {
                 reads.push(Box::pin(self.entity_history(row, &found)));
             }
-            run_concurrently(reads).await.map(Some)
+            run_concurrently(reads).await
         })
     }
 

@@ -9,7 +9,7 @@ use akt::persistence::store::{
     IndexFill, IndexId, IndexScan, IndexedStore, InspectableStore, KindUsage, ListedEntity, Loaded,
     PageLimit, Positions, ProjectionStore, ProjectionWrite, RangeRemoval, Record, RecordId,
     RecordPage, RecordRange, SaveOutcome, ScannedIndex, SecondaryIndexStore, SliceRange, Statement,
-    Store, StoreFuture, StoredIndex, StoredProjection, Value, Write, WriteOutcome,
+    Store, StoreFeature, StoreFuture, StoredIndex, StoredProjection, Value, Write, WriteOutcome,
 };
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
@@ -127,14 +127,15 @@ impl Store for MongoStore {
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         let needs = Needs::activations(&entities);
         self.run(needs, Repeatable, move |backend| async move {
-            backend.activate(entities).await
+            backend.activate_all(entities).await
         })
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
         let needs = Needs::writes(&writes);
         self.run(needs, Commits, move |backend| async move {
-            backend.commit(writes).await
+            let transactions = writes.into_iter().map(|write| vec![write]).collect();
+            backend.commit_all(transactions).await
         })
     }
 
@@ -144,17 +145,8 @@ impl Store for MongoStore {
     ) -> StoreFuture<'_, Vec<WriteOutcome>> {
         let needs = Needs::writes(transactions.iter().flatten());
         self.run(needs, Commits, move |backend| async move {
-            backend.commit_transactions(transactions).await
+            backend.commit_all(transactions).await
         })
-    }
-
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.event_page(entity, after, PageLimit::of_count(limit))
     }
 
     fn event_page<'a>(
@@ -166,7 +158,7 @@ impl Store for MongoStore {
         let needs = Needs::entity(entity);
         let entity = entity.clone();
         self.run(needs, Repeatable, move |backend| async move {
-            backend.event_page(&entity, after, limit).await
+            backend.undeleted_events(&entity, after, limit).await
         })
     }
 
@@ -206,28 +198,16 @@ impl Store for MongoStore {
         let needs = Needs::Reachable(self.backend.routes());
         let kind = kind.to_owned();
         self.run(needs, Writes, move |backend| async move {
-            backend.claim(&kind, now, until, limit).await
+            backend.claim_due(&kind, now, until, limit).await
         })
     }
 
-    fn entries(&self) -> Option<&dyn EntryStore> {
-        Some(self)
+    fn erase<'a>(&'a self, _: &'a EntityId) -> StoreFuture<'a, ()> {
+        Box::pin(async { Err(StoreError::unsupported(StoreFeature::Erasure)) })
     }
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
-    }
-
-    fn indexed(&self) -> Option<&dyn IndexedStore> {
-        Some(self)
-    }
-
-    fn inspectable(&self) -> Option<&dyn InspectableStore> {
-        Some(self)
-    }
-
-    fn secondary_indexes(&self) -> Option<&dyn SecondaryIndexStore> {
-        Some(self)
     }
 }
 
@@ -374,7 +354,15 @@ impl ProjectionStore for MongoStore {
         })
     }
 
-    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+    fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    fn save_on_timeline(
+        &self,
+        write: ProjectionWrite,
+        _: Option<u64>,
+    ) -> StoreFuture<'_, SaveOutcome> {
         self.run(Needs::Unsharded, Writes, move |backend| async move {
             backend.save(write).await
         })
@@ -392,7 +380,7 @@ impl ProjectionStore for MongoStore {
         kind: &'a str,
         from: &'a [u8],
         limit: usize,
-    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+    ) -> StoreFuture<'a, Vec<EntityHistory>> {
         let kind = kind.to_owned();
         let from = from.to_vec();
         self.run(Needs::AllShards, Repeatable, move |backend| async move {

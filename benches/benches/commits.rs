@@ -13,6 +13,10 @@
     reason = "a benchmark uses tokio directly and prints"
 )]
 
+#[allow(dead_code, unreachable_pub, reason = "the tests use the rest")]
+#[path = "../../tests/src/wrapper.rs"]
+mod wrapper;
+
 use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -21,7 +25,7 @@ use std::time::{Duration, Instant};
 
 use akt::Node;
 use akt::persistence::StoreSource;
-use akt::persistence::store::{self, EntityId, Store, StoreFuture};
+
 use akt::prelude::*;
 use akt::projection::Feed;
 use akt::saga::{Saga, SagaCtx};
@@ -29,6 +33,8 @@ use akt_benches::median;
 use futures_util::StreamExt;
 use futures_util::future::join_all;
 use tokio::task::JoinSet;
+
+use crate::wrapper::{Observer, Wrapper};
 
 const ROWS: [&str; 8] = [
     "scaling", "latency", "first", "sagas", "hot", "long", "streams", "sqlite",
@@ -497,13 +503,21 @@ async fn long_sagas(database: &Database) {
 }
 
 /// Counts the reads of events, and the polls for them.
+#[derive(Default)]
 struct Counting {
-    inner: Arc<dyn Store>,
     reads: AtomicU64,
     polls: AtomicU64,
 }
 
 impl Counting {
+    fn count(&self, operation: &str) {
+        match operation {
+            "event_page" | "slice_events" => self.reads.fetch_add(1, Relaxed),
+            "heads" | "poll" => self.polls.fetch_add(1, Relaxed),
+            _ => 0,
+        };
+    }
+
     /// Waits until no more events are read, and resets the number of reads.
     async fn take_reads(&self) -> u64 {
         let mut reads = 0;
@@ -517,80 +531,12 @@ impl Counting {
     }
 }
 
-impl Store for Counting {
-    fn id(&self) -> u64 {
-        self.inner.id()
-    }
-
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<store::Activation>> {
-        self.inner.activate(entities)
-    }
-
-    fn commit(&self, writes: Vec<store::Write>) -> StoreFuture<'_, Vec<store::WriteOutcome>> {
-        self.inner.commit(writes)
-    }
-
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<store::Event>> {
-        self.reads.fetch_add(1, Relaxed);
-        self.inner.events(entity, after, limit)
-    }
-
-    fn slice_events<'a>(
-        &'a self,
-        kind: &'a str,
-        ranges: &'a [store::SliceRange],
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<store::Event>> {
-        self.reads.fetch_add(1, Relaxed);
-        self.inner.slice_events(kind, ranges, limit)
-    }
-
-    fn projections(&self) -> &dyn store::ProjectionStore {
-        self.polls.fetch_add(1, Relaxed);
-        self.inner.projections()
-    }
-
-    fn indexed(&self) -> Option<&dyn store::IndexedStore> {
-        self.inner.indexed()
-    }
-
-    fn inspectable(&self) -> Option<&dyn store::InspectableStore> {
-        self.inner.inspectable()
-    }
-
-    fn due<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<store::Record>> {
-        self.inner.due(entity, now, limit)
-    }
-
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, store::Claimed> {
-        self.inner.claim(kind, now, until, limit)
-    }
-}
-
 async fn idle_streams(database: &Database) {
     let source = database.empty_store().await;
-    let store = Arc::new(Counting {
-        inner: source.open().await.unwrap(),
-        reads: AtomicU64::new(0),
-        polls: AtomicU64::new(0),
-    });
-    let shared: Arc<dyn Store> = Arc::<Counting>::clone(&store);
+    let store = Arc::new(Counting::default());
+    let counting = Arc::clone(&store);
+    let observer = Observer(move |operation| counting.count(operation));
+    let shared = Wrapper::new(source.open().await.unwrap(), observer);
     let cluster = Deployment::start(shared.into(), 1).await;
     let node = &cluster.nodes[0];
     let mut streams = JoinSet::new();

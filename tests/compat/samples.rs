@@ -201,8 +201,7 @@ async fn complete_shipments(node: &Node) {
 /// Returns the shelves' indexes with the IDs of their builds. A node that cannot use a stored index
 /// builds it again, and the results of its queries do not show that.
 pub async fn shelf_indexes(store: &dyn Store) -> Vec<StoredIndex> {
-    let indexes = store.secondary_indexes().unwrap();
-    let found = indexes.indexes("compat.Shelf").await.unwrap();
+    let found = store.indexes("compat.Shelf").await.unwrap();
     assert_eq!(found.len(), 2, "{found:?}");
     found
 }

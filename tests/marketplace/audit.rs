@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use akt::Node;
-use akt::persistence::store::EntityId;
-use akt::persistence::{MemoryStore, Store};
+use akt::persistence::MemoryStore;
+use akt::persistence::store::{EntityId, IndexedStore, InspectableStore};
 use akt::projection::State;
 use akt::saga::{SagaFilter, SagaStatus, SagaSummary};
 use futures_util::TryStreamExt;
@@ -266,8 +266,6 @@ pub async fn rebuild_halted(node: Node) {
 
 /// Checks that nothing of the application is left, once everything has expired.
 pub async fn check_empty(store: MemoryStore) -> Checked {
-    let records = store.indexed().unwrap();
-    let store = store.inspectable().unwrap();
     for usage in store.usage().await.unwrap() {
         if usage.kind.starts_with("market.") {
             let mut rows = 0;
@@ -275,7 +273,7 @@ pub async fn check_empty(store: MemoryStore) -> Checked {
             for row in store.list(&usage.kind, &[], 1000).await.unwrap() {
                 // The row of an erased grain stays, with akt's markers.
                 let entity = EntityId::new(&*usage.kind, row.key);
-                let own = records.scan(&entity, &[], &[1], 9).await.unwrap();
+                let own = store.scan(&entity, &[], &[1], 9).await.unwrap();
                 rows += usize::from(own.iter().all(|marker| marker.name == "\0retired"));
                 markers += own.len() as u64;
             }

@@ -5,8 +5,8 @@ use std::rc::Rc;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use akt::persistence::store::IndexId;
-use akt::persistence::{Fault, MemoryStore, Store};
+use akt::persistence::store::{IndexId, SecondaryIndexStore};
+use akt::persistence::{Fault, MemoryStore};
 use akt::testkit::sim::{SimTask, Simulation};
 use futures_util::FutureExt;
 
@@ -346,9 +346,9 @@ impl Run {
 }
 
 /// Omits indexes from a backup, as an export does, so that claims race with their rebuild.
-fn drop_supplier_indexes(backup: &MemoryStore) {
+fn drop_supplier_indexes(store: &MemoryStore) {
     const KIND: &str = "market.Supplier";
-    let store = backup.secondary_indexes().unwrap();
+
     let dropped = async {
         for index in store.indexes(KIND).await.unwrap() {
             let id = IndexId::new(KIND, index.name);

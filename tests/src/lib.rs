@@ -12,6 +12,8 @@ mod manual;
 #[cfg(feature = "basic")]
 pub mod nodes;
 pub mod support;
+#[cfg(feature = "basic")]
+pub mod wrapper;
 
 use std::future::poll_fn;
 use std::pin::Pin;

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use akt::persistence::encryption::{KeyStore, StoredKey};
-use akt::persistence::store::{EntityId, Record, RecordId, Store, Write, WriteOutcome};
+use akt::persistence::store::{
+    EntityId, IndexedStore, Record, RecordId, Store, Write, WriteOutcome,
+};
 use akt_mongodb::{MongoKeyStore, MongoStore};
 use futures_util::future::try_join_all;
 
@@ -23,7 +25,7 @@ async fn primary_without_a_majority_reports_no_entity_as_missing() {
     let mut set = ReplicaSet::pair().await;
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
     set.kill_secondaries().await;
-    let load = store.indexed().unwrap().load(vec![EntityId::new("a", "b")]);
+    let load = store.load(vec![EntityId::new("a", "b")]);
     let result = tokio::time::timeout(Duration::from_secs(1), load).await;
     assert!(!matches!(result, Ok(Ok(_))));
 }

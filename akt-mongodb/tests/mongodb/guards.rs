@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use akt::persistence::store::{
-    IndexId, IndexState, ProjectionChange, ProjectionWrite, SLICES, Store,
+    IndexId, IndexState, ProjectionChange, ProjectionWrite, SLICES, SecondaryIndexStore, Store,
 };
 use akt::projection::{Feed, Projection};
 use akt_mongodb::MongoStore;
@@ -149,7 +149,7 @@ async fn start_that_timed_out_creating_a_projection_can_be_repeated() {
 }
 
 async fn state(store: &MongoStore, name: &str) -> Option<IndexState> {
-    let indexes = store.secondary_indexes().unwrap().indexes("kind").await;
+    let indexes = store.indexes("kind").await;
     let index = indexes.unwrap().into_iter().find(|it| &*it.name == name);
     index.map(|index| index.state)
 }
@@ -168,14 +168,13 @@ async fn build_begins_although_each_attempt_times_out() {
     let set = ReplicaSet::single().await;
     let server = &set.members[0];
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
-    let indexes = store.secondary_indexes().unwrap();
     read_histories(&store).await;
 
     let mut earlier = start_commit(server, LAST_GUARD).await;
-    let first = indexes.begin_build(IndexId::new("kind", "first"), 1);
+    let first = store.begin_build(IndexId::new("kind", "first"), 1);
     select(first, pin!(wait_for_rounds(server, 2))).await;
     for build in 2..8 {
-        let begin = indexes.begin_build(IndexId::new("kind", "first"), build);
+        let begin = store.begin_build(IndexId::new("kind", "first"), build);
         timeout(SHORT, begin).await.unwrap_err();
     }
     assert_eq!(rounds(server).await, 2);
@@ -183,7 +182,7 @@ async fn build_begins_although_each_attempt_times_out() {
 
     // The running round has passed this commit's guard, so it does not count for the second index.
     let mut later = start_commit(server, FIRST_GUARD).await;
-    let mut second = indexes.begin_build(IndexId::new("kind", "second"), 1);
+    let mut second = store.begin_build(IndexId::new("kind", "second"), 1);
     let stored = wait_for_state(&store, "second", IndexState::Stale);
     select(&mut second, pin!(stored)).await;
     earlier.commit_transaction().await.unwrap();
@@ -202,8 +201,7 @@ async fn retries_of_a_build_share_one_round_with_a_time_limit() {
     let set = ReplicaSet::single().await;
     let server = &set.members[0];
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
-    let indexes = store.secondary_indexes().unwrap();
-    let begin = || indexes.begin_build(IndexId::new("kind", "first"), 1);
+    let begin = || store.begin_build(IndexId::new("kind", "first"), 1);
     read_histories(&store).await;
 
     let mut commit = start_commit(server, LAST_GUARD).await;
@@ -221,7 +219,7 @@ async fn retries_of_a_build_share_one_round_with_a_time_limit() {
         "data": { "failCommands": ["update"], "errorCode": 50 },
     };
     server.run(expire).await;
-    let second = indexes.begin_build(IndexId::new("kind", "second"), 1);
+    let second = store.begin_build(IndexId::new("kind", "second"), 1);
     second.await.unwrap();
     assert_eq!(rounds(server).await, 3);
 }

@@ -87,10 +87,9 @@ pub async fn write(store: &dyn Store, keys: &dyn KeyStore) {
         SaveOutcome::Committed
     );
 
-    let indexes = store.secondary_indexes().unwrap();
     let index = IndexId::new(KIND, INDEX);
-    indexes.begin_build(index.clone(), 1).await.unwrap();
-    assert!(indexes.finish_build(index, 1, Bytes::new()).await.unwrap());
+    store.begin_build(index.clone(), 1).await.unwrap();
+    assert!(store.finish_build(index, 1, Bytes::new()).await.unwrap());
 
     let mut write = claim(store, cart()).await;
     // The projection has not read the second event, so that one only expires.
@@ -109,8 +108,7 @@ pub async fn write(store: &dyn Store, keys: &dyn KeyStore) {
 /// Checks what an export holds. This raises the epoch, so it passes only once.
 pub async fn check(store: &dyn Store, keys: &dyn KeyStore) {
     let cart = cart();
-    let indexed = store.indexed().unwrap();
-    let loaded = indexed
+    let loaded = store
         .load(vec![cart.clone()])
         .await
         .unwrap()
@@ -136,13 +134,13 @@ pub async fn check(store: &dyn Store, keys: &dyn KeyStore) {
     assert_eq!(unread[1], events[0]);
 
     let key = record("key", None);
-    let found = indexed.find(vec![key.id()]).await.unwrap();
+    let found = store.find(vec![key.id()]).await.unwrap();
     assert_eq!(found, [key]);
     let due = DueBy {
         entity: cart.clone(),
         now: DUE,
     };
-    assert_eq!(indexed.due_in_order(vec![due], 9).await.unwrap(), calls());
+    assert_eq!(store.due_in_order(vec![due], 9).await.unwrap(), calls());
     assert_eq!(store.claim(KIND, 0, 1, 9).await.unwrap().next, Some(DUE));
 
     let projections = store.projections();
@@ -160,8 +158,7 @@ pub async fn check_index(store: &dyn Store) {
         ValueRange::Equal("value".into()),
         9,
     );
-    let indexes = store.secondary_indexes().unwrap();
-    let found = indexes.scan_index(scan).await.unwrap();
+    let found = store.scan_index(scan).await.unwrap();
     assert_eq!(found.state, IndexState::Complete);
     assert_eq!(found.rows[0].key, cart().key);
     check_duplicate_is_refused(store).await;
@@ -170,8 +167,7 @@ pub async fn check_index(store: &dyn Store) {
 /// Checks that the unique value stays taken while an import's index is missing or being built.
 pub async fn check_unbuilt_index(store: &dyn Store) {
     check_duplicate_is_refused(store).await;
-    let indexes = store.secondary_indexes().unwrap();
-    indexes
+    store
         .begin_build(IndexId::new(KIND, INDEX), 2)
         .await
         .unwrap();

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use akt::Node;
-use akt::persistence::store::{EntityId, SLICES, Store, Write};
+use akt::persistence::store::{EntityId, InspectableStore, SLICES, Store, Write};
 use akt::prelude::*;
 use akt_mongodb::{MongoKeyStore, MongoStore};
 use futures_util::future::{join, join_all, select};
@@ -102,8 +102,7 @@ impl Bank {
         let ids = keys.distinct("_id", doc! {}).await.unwrap();
         let ids: BTreeSet<_> = ids.iter().filter_map(|id| id.as_str()).collect();
         let digits = hex::encode(kind);
-        let rows = self.store.inspectable().unwrap();
-        assert!(rows.read(&entity(kind, 1)).await.unwrap().is_some());
+        assert!(self.store.read(&entity(kind, 1)).await.unwrap().is_some());
         let is_independent = |key: &u64| {
             usize::from(entity(kind, *key).slice() * 2 / SLICES) != shard
                 && !ids.contains(format!("{digits}.{key:016x}").as_str())

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use akt::Node;
 use akt::node::NodeBuilder;
-use akt::persistence::store::{Store, conformance};
+use akt::persistence::store::{SecondaryIndexStore, conformance};
 use akt_mongodb::MongoStore;
 use futures_util::future::try_join;
 use tokio::time::{Instant, MissedTickBehavior};
@@ -43,11 +43,8 @@ pub async fn check_conformance(url: &str) {
     // Both find an empty database, like nodes that start together.
     let connecting = try_join(MongoStore::connect(url), MongoStore::connect(url));
     let (store, other) = connecting.await.unwrap();
-    // The suite skips the parts that a store lacks.
-    assert!(store.indexed().is_some());
-    assert!(store.inspectable().is_some());
-    assert!(store.entries().is_some());
-    assert!(store.secondary_indexes().is_some());
+    // The suite skips the features that a store lacks.
+    store.indexes("kind").await.unwrap();
     let suite = conformance::check(&store, &other);
     tokio::time::timeout(2 * DEADLINE, suite)
         .await

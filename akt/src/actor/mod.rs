@@ -106,6 +106,8 @@ pub(crate) use spawn::naming::{Declared, declare};
 pub use spawn::reactivation::Reactivated;
 pub use spawn::{Factory, Once, Source, Spawn, Spawning};
 pub use spawn::{SpawnOf, Spawned};
+#[cfg(feature = "persistence")]
+pub use store_error::StoreFeature;
 pub use store_error::{StoreError, StoreErrorKind};
 #[cfg(feature = "remote")]
 pub(crate) use stream::Values;

@@ -27,6 +27,23 @@ enum Reason {
     TooLarge,
     InvalidIdempotencyKey,
     Locked,
+    #[cfg(feature = "persistence")]
+    Unsupported(StoreFeature),
+}
+
+/// A part of the store contract that a store may lack. See [`StoreError::unsupported`].
+#[cfg(feature = "persistence")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum StoreFeature {
+    /// `Store::commit_transactions`.
+    Transactions,
+    /// All operations of `SecondaryIndexStore`.
+    SecondaryIndexes,
+    /// `ProjectionStore::query`, and the statements of a `ProjectionWrite`.
+    Sql,
+    /// `Store::erase`.
+    Erasure,
 }
 
 struct Details {
@@ -127,6 +144,34 @@ impl StoreError {
     #[cfg(feature = "persistence")]
     pub(crate) fn is_locked(&self) -> bool {
         self.kind == StoreErrorKind::Unavailable && self.reason == Some(Reason::Locked)
+    }
+
+    /// Creates the error of a store that lacks `feature`. Its kind is [`Config`](StoreErrorKind::Config).
+    #[cfg(feature = "persistence")]
+    #[must_use]
+    pub fn unsupported(feature: StoreFeature) -> Self {
+        let detail = match feature {
+            StoreFeature::Transactions => "the store does not support transactions",
+            StoreFeature::SecondaryIndexes => {
+                "the store has no secondary indexes, which `#[index]` needs"
+            }
+            StoreFeature::Sql => "the store has no SQL; use SQLite or PostgreSQL",
+            StoreFeature::Erasure => "erasing an entity requires `encryption`",
+        };
+        Self {
+            reason: Some(Reason::Unsupported(feature)),
+            ..Self::new(StoreErrorKind::Config, detail)
+        }
+    }
+
+    /// Returns the feature that the store [lacks](Self::unsupported). Other nodes receive only the text.
+    #[cfg(feature = "persistence")]
+    #[must_use]
+    pub fn unsupported_feature(&self) -> Option<StoreFeature> {
+        match self.reason {
+            Some(Reason::Unsupported(feature)) => Some(feature),
+            _ => None,
+        }
     }
 
     /// Sets the error's [`source`](Error::source).

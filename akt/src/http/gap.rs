@@ -55,7 +55,7 @@ fn gaps_between(mut seen: u64, events: Items) -> Items {
 async fn last_if_all_deleted(journal: Arc<Journal>, entity: EntityId, after: u64) -> Option<u64> {
     let store = &*journal.connect().await.ok()?.store;
     // The row is read first, so that an event which is written in between does not count as deleted.
-    let rows = store.inspectable()?.list(&entity.kind, &entity.key, 1);
+    let rows = store.list(&entity.kind, &entity.key, 1);
     let row = bounded(rows).await.ok()?.pop()?;
     if row.key != entity.key || row.last_event <= after {
         return None;

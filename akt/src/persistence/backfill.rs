@@ -130,9 +130,6 @@ pub(crate) async fn append(
 
 /// Returns `true` if the kind's entities expire. Only its hosts have the setting, so this asks the store.
 async fn is_swept(store: &dyn Store, kind: &str) -> Result<bool, StoreError> {
-    let Some(store) = store.inspectable() else {
-        return Ok(false);
-    };
     let sweeps = bounded(store.list(SWEEP_KIND, kind.as_bytes(), 1)).await;
     let sweeps = sweeps.map_err(StoreError::unwritten)?;
     Ok(sweeps.iter().any(|sweep| sweep.key == kind))

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures_util::future::{join, select};
 
 use super::format;
-use super::journal::{Journal, bounded, indexed, millis, unix_millis};
+use super::journal::{Journal, bounded, millis, unix_millis};
 use super::key_record::{Retention, latest_key, remove_keys};
 use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
@@ -136,7 +136,7 @@ pub(crate) async fn failed_calls(
     since: u64,
     limit: usize,
 ) -> Result<Vec<FailedCall>, StoreError> {
-    let store = indexed(&*journal.connect().await?.store)?;
+    let store = &*journal.connect().await?.store;
     let owner = task_owner(kind);
     let end = RecordKind::Failure.end();
     let mut after = RecordKind::Failure.name(&[&since.to_be_bytes()]);
@@ -192,10 +192,7 @@ async fn run(journal: &Journal, system: &ActorSystem) {
 
 /// Returns the time until the next task is due.
 async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
-    let store = &journal.connect().await?.store;
-    let Some(indexed) = store.indexed() else {
-        return Ok(Duration::ZERO);
-    };
+    let store = &*journal.connect().await?.store;
     let until = now + millis(EXPIRY_CLAIM);
     let claim = bounded(store.claim(KIND, now, until, STORE_PAGE));
     let claimed = polling::merged(journal.poll_slack(), claim).await?;
@@ -208,12 +205,12 @@ async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
         let mut previous = Vec::new();
         let mut has_cleared_entries = false;
         loop {
-            let tasks = bounded(indexed.due_in_order(vec![due.clone()], STORE_PAGE)).await?;
+            let tasks = bounded(store.due_in_order(vec![due.clone()], STORE_PAGE)).await?;
             // The same page again means that its tasks cannot be deleted now.
             if tasks.is_empty() || tasks == previous {
                 break;
             }
-            run_tasks(indexed, &tasks, now).await?;
+            run_tasks(store, &tasks, now).await?;
             has_cleared_entries |= tasks
                 .iter()
                 .any(|task| RecordKind::SuspendedCleanup.matches(&task.name));
@@ -222,7 +219,7 @@ async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
         // This follows the removal of the tasks, so an entry that it misses still has one. After a
         // crash in between, the kind's next task covers the entries.
         if has_cleared_entries {
-            delete_cleared(indexed, &EntityId::new(format::SUSPENDED_SAGAS_KIND, kind)).await?;
+            delete_cleared(store, &EntityId::new(format::SUSPENDED_SAGAS_KIND, kind)).await?;
         }
     }
     Ok(time_until(claimed.next, now))

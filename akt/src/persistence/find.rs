@@ -3,9 +3,8 @@
 use bytes::Bytes;
 
 use super::StoreError;
-use super::journal::{Journal, bounded};
+use super::journal::Journal;
 use super::store::{EntityId, Record, RecordId};
-use crate::base::limits::STORE_PAGE;
 
 impl Journal {
     /// Returns the record in which `entity` has a transaction's idempotency key.
@@ -25,32 +24,20 @@ impl Journal {
         Ok(found.first().map(Record::id))
     }
 
-    /// Reads the reminders with these names, which must be sorted. It may return other records too.
+    /// Reads those of the reminders with these names that exist.
     pub(super) async fn find_reminders(
         &self,
         entity: &EntityId,
         names: &[Bytes],
     ) -> Result<Vec<Record>, StoreError> {
-        let Some(last) = names.last() else {
+        if names.is_empty() {
             return Ok(Vec::new());
+        }
+        let id = |name: &Bytes| RecordId {
+            entity: entity.clone(),
+            name: name.clone(),
         };
-        let connection = self.connect().await?;
-        if connection.store.indexed().is_some() {
-            let id = |name: &Bytes| RecordId {
-                entity: entity.clone(),
-                name: name.clone(),
-            };
-            let ids = names.iter().map(id).collect();
-            return connection.find(entity.clone(), ids).await;
-        }
-        let mut limit = STORE_PAGE;
-        loop {
-            let always = i64::MAX.cast_unsigned();
-            let found = bounded(connection.store.due(entity, always, limit)).await?;
-            if found.get(limit - 1).is_none_or(|end| end.name >= *last) {
-                return Ok(found);
-            }
-            limit *= 2;
-        }
+        let ids = names.iter().map(id).collect();
+        self.connect().await?.find(entity.clone(), ids).await
     }
 }

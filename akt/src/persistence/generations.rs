@@ -13,13 +13,13 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::format::GENERATIONS_KIND as KIND;
-use super::journal::{Journal, bounded, indexed, millis, unix_millis};
+use super::journal::{Journal, bounded, millis, unix_millis};
 use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
 use super::store::{
     ENTRY_PREFIX, EntityId, EntryStore, PageLimit, RangeRemoval, Record, RecordRange,
 };
-use super::{Store, StoreError, StoreErrorKind, polling};
+use super::{Store, StoreError, polling};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, STORE_PAGE};
 use crate::system::ActorSystem;
 
@@ -31,13 +31,6 @@ const BATCH: PageLimit = PageLimit {
     count: 1024,
     ..PageLimit::DEFAULT
 };
-
-pub(crate) fn entry_store(store: &dyn Store) -> Result<&dyn EntryStore, StoreError> {
-    let detail = "durable collections need a store that implements `EntryStore`";
-    store
-        .entries()
-        .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
-}
 
 /// Returns the task that deletes the entries of `entity` whose names start with `prefix`.
 pub(crate) fn deletion_task(entity: &EntityId, prefix: &[u8]) -> Record {
@@ -74,9 +67,7 @@ pub(super) async fn deletion_tasks(
     entity: &EntityId,
 ) -> Result<Vec<Record>, StoreError> {
     let mut tasks = Vec::new();
-    let Some(store) = store.entries() else {
-        return Ok(tasks);
-    };
+
     let mut next = Some(RecordRange::with_prefix(entity.clone(), &[ENTRY_PREFIX]));
     while let Some(range) = next {
         let page = bounded(store.range(range.clone())).await;
@@ -117,9 +108,7 @@ pub(super) async fn run(journal: &Journal, system: &ActorSystem) {
 async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
     // Only names matter here, and they are not encrypted.
     let store = &*journal.connect().await?.unencrypted;
-    let Some(entries) = store.entries() else {
-        return Ok(Duration::ZERO);
-    };
+
     let claim = bounded(store.claim(KIND, now, now + millis(EXPIRY_CLAIM), STORE_PAGE));
     let claimed = polling::merged(journal.poll_slack(), claim).await?;
     let mut kinds = claimed.keys;
@@ -132,15 +121,15 @@ async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
             &[RecordKind::GenerationCleanup.prefix()],
         ));
         while let Some(range) = next {
-            let tasks = bounded(entries.range(range.clone())).await?;
+            let tasks = bounded(store.range(range.clone())).await?;
             next = range.after(&tasks);
             let mut batch = Batch::default();
             for task in &tasks.records {
-                batch.add(entries, task).await?;
+                batch.add(store, task).await?;
             }
-            batch.commit(entries).await?;
+            batch.commit(store).await?;
             // The tasks go last, so that a crash cannot leave entries without one.
-            bounded(indexed(store)?.remove(tasks.records)).await?;
+            bounded(store.remove(tasks.records)).await?;
         }
     }
     Ok(time_until(claimed.next, now))

@@ -20,8 +20,8 @@ use super::identity::actor_names::RenameChecks;
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
-    Activation, DueBy, DuePage, EntityId, IndexedStore, InspectableStore, Loaded, PageLimit,
-    Record, RecordId, StoreFuture, Write, WriteOutcome,
+    Activation, DueBy, DuePage, EntityId, Loaded, PageLimit, Record, RecordId, StoreFuture, Write,
+    WriteOutcome,
 };
 use super::task::TaskEvent;
 use super::task_failure::Policy;
@@ -73,7 +73,7 @@ pub(crate) struct Connection {
     pub(super) activations: Raises<Activation>,
     pub(super) writes: Arc<Batcher<Write, WriteOutcome>>,
     pub(super) transactions: Arc<Batcher<Vec<Write>, WriteOutcome>>,
-    /// These need an indexed store.
+
     pub(super) loads: Arc<Batcher<EntityId, Option<Loaded>>>,
     lookups: Arc<Batcher<Vec<RecordId>, Vec<Record>>>,
     due_reads: Arc<Batcher<DueBy, DuePage>>,
@@ -91,14 +91,10 @@ impl Connection {
         self.lookups.submit(entity, records, bytes).await
     }
 
-    /// Reads a page of an entity's due records, if possible in a query that other entities share.
+    /// Reads a page of an entity's due records. Pages of the default size share a query with other entities.
     pub(super) async fn due(&self, query: DueBy, limit: PageLimit) -> Result<DuePage, StoreError> {
-        let Some(indexed) = self.store.indexed() else {
-            let records = bounded(self.store.due(&query.entity, query.now, limit.count)).await?;
-            return Ok(DuePage::new(records, PageLimit::of_count(limit.count)));
-        };
         if limit != PageLimit::DEFAULT {
-            let mut pages = bounded(indexed.due_pages(vec![query], limit)).await?;
+            let mut pages = bounded(self.store.due_pages(vec![query], limit)).await?;
             return Ok(pages.pop().unwrap_or_default());
         }
         let entity = query.entity.clone();
@@ -115,7 +111,7 @@ fn activate_all(store: &dyn Store, raises: Vec<Raise>) -> StoreFuture<'_, Vec<Ac
 fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_, Vec<Vec<Record>>> {
     Box::pin(async move {
         let ids = groups.iter().flatten().cloned().collect();
-        let found = indexed(store)?.find(ids).await?.into_iter();
+        let found = store.find(ids).await?.into_iter();
         let mut found: BTreeMap<_, _> = found.map(|record| (record.id(), record)).collect();
         let take = |group: &Vec<RecordId>| group.iter().filter_map(|id| found.remove(id)).collect();
         Ok(groups.iter().map(take).collect())
@@ -123,21 +119,7 @@ fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_,
 }
 
 fn read_due(store: &dyn Store, queries: Vec<DueBy>) -> StoreFuture<'_, Vec<DuePage>> {
-    Box::pin(async move { indexed(store)?.due_pages(queries, PageLimit::DEFAULT).await })
-}
-
-pub(crate) fn indexed(store: &dyn Store) -> Result<&dyn IndexedStore, StoreError> {
-    let detail = "this operation needs a store that implements `IndexedStore`";
-    store
-        .indexed()
-        .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
-}
-
-pub(crate) fn inspectable(store: &dyn Store) -> Result<&dyn InspectableStore, StoreError> {
-    let detail = "this operation needs a store that implements `InspectableStore`";
-    store
-        .inspectable()
-        .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
+    store.due_pages(queries, PageLimit::DEFAULT)
 }
 
 /// The grain service, as this layer sees it.
@@ -281,12 +263,6 @@ impl Journal {
         Some(&*self.connection.get()?.unencrypted)
     }
 
-    /// Returns `true` if the store is open and is an [`IndexedStore`].
-    pub(crate) fn is_indexed(&self) -> bool {
-        let connection = self.connection.get();
-        connection.is_some_and(|connection| connection.store.indexed().is_some())
-    }
-
     /// Returns the data key with which `entity` has just been loaded, if the store is encrypted.
     #[cfg_attr(
         not(feature = "encryption"),
@@ -298,11 +274,6 @@ impl Journal {
             return encryption.take_loaded(entity);
         }
         None
-    }
-
-    pub(crate) fn is_inspectable(&self) -> bool {
-        let connection = self.connection.get();
-        connection.is_some_and(|connection| connection.store.inspectable().is_some())
     }
 
     /// Makes a write that matches nothing. A read would also succeed on a read-only replica.
@@ -384,7 +355,7 @@ impl Journal {
                     &self.pulse,
                     self,
                     Concurrency::Loads,
-                    |store, entities| Box::pin(async { indexed(store)?.load(entities).await }),
+                    |store, entities| store.load(entities),
                 ),
                 // These only read, so they must not beat the pulse.
                 lookups: Batcher::new(

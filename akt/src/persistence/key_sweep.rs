@@ -23,10 +23,10 @@ use bytes::Bytes;
 use futures_util::future::select;
 
 use super::format::{self, SWEEP_KIND};
-use super::journal::{Journal, bounded, indexed, inspectable, millis, unix_millis};
+use super::journal::{Journal, bounded, millis, unix_millis};
 use super::key_record::{KeyRecord, remove_keys};
 use super::store::{EntityId, IndexedStore, Snapshot, Write, WriteOutcome};
-use super::{DurableOptions, StoreError, StoreErrorKind};
+use super::{DurableOptions, StoreError};
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS, IDEMPOTENCY_MAX_AGE, STORE_PAGE};
 use crate::base::text::Sanitized;
 use crate::base::time;
@@ -132,10 +132,6 @@ impl KeySweep {
                 Err(error) if error.is_transient() => {}
                 Err(error) => {
                     tracing::warn!(%kind, error = %Sanitized(&error), "failed to delete old idempotency keys");
-                    // The store lacks an operation, which lasts until the node restarts.
-                    if error.kind() == StoreErrorKind::Config {
-                        return;
-                    }
                 }
             }
             let count = std::mem::take(&mut self.deleted);
@@ -154,12 +150,11 @@ impl KeySweep {
     async fn sweep_page(&mut self) -> Result<bool, StoreError> {
         let journal = Arc::clone(&self.journal);
         let connection = journal.connect().await?;
-        let records = indexed(&*connection.store)?;
-        let rows = inspectable(&*connection.store)?;
+        let store = &*connection.store;
 
         // The entity that is named after the kind alone belongs to the sweeps of `expire_after`.
         let id = EntityId::new(SWEEP_KIND, format!("{}\0keys", self.kind));
-        let row = match bounded(rows.read(&id)).await? {
+        let row = match bounded(store.read(&id)).await? {
             Some(row) => row,
             None => connection.activations.raise(&id).await?,
         };
@@ -176,10 +171,10 @@ impl KeySweep {
             progress.since = now;
         }
 
-        let page = bounded(rows.list(&self.kind, &progress.from, STORE_PAGE)).await?;
+        let page = bounded(store.list(&self.kind, &progress.from, STORE_PAGE)).await?;
         for listed in page.iter().filter(|listed| listed.has_records) {
             let entity = EntityId::new(Arc::clone(&self.kind), listed.key.clone());
-            self.sweep_entity(records, &entity, &progress, now).await?;
+            self.sweep_entity(store, &entity, &progress, now).await?;
         }
 
         let last = page.get(STORE_PAGE - 1);

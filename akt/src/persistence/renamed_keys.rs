@@ -7,7 +7,7 @@
 use bytes::Bytes;
 
 use super::expiry::task_owner;
-use super::journal::{Journal, bounded, indexed};
+use super::journal::{Journal, bounded};
 use super::key_record::KeyRecord;
 use super::record_kind::RecordKind;
 use super::store::{EntityId, RecordId};
@@ -55,13 +55,11 @@ pub(super) fn mark_record(entity: &EntityId, name: &[u8], data: &[u8]) -> Option
 /// Returns the kinds that may hold marked keys, which is none in a store without a rename.
 pub(crate) async fn kinds(journal: &Journal) -> Result<Vec<String>, StoreError> {
     let store = &journal.connect().await?.unencrypted;
-    let (Some(rows), Some(records)) = (store.inspectable(), store.indexed()) else {
-        return Ok(Vec::new());
-    };
-    if bounded(records.find(vec![marker()])).await?.is_empty() {
+
+    if bounded(store.find(vec![marker()])).await?.is_empty() {
         return Ok(Vec::new());
     }
-    bounded(rows.kinds()).await
+    bounded(store.kinds()).await
 }
 
 /// Returns `true` if one of `entities` may have stored the key with this record name before a rename.
@@ -80,7 +78,7 @@ pub(crate) async fn is_held(
             name: name.clone(),
         });
     }
-    let store = indexed(&*journal.connect().await?.store)?;
+    let store = &*journal.connect().await?.store;
     let found = bounded(store.find(ids)).await?;
     // An erased key has lost its mark.
     Ok(found.iter().any(|record| {

@@ -162,9 +162,7 @@ impl Journal {
 
     /// Returns `true` if the store has an earlier version of the row, or none.
     pub(super) async fn has_lost(&self, row: &Confirmed) -> Result<bool, StoreError> {
-        let Some(store) = self.connect().await?.store.inspectable() else {
-            return Ok(false);
-        };
+        let store = &*self.connect().await?.store;
         let found = bounded(store.list(&row.entity.kind, &row.entity.key, 1)).await?;
         let found = found.first().filter(|found| found.key == row.entity.key);
         match found {
@@ -182,9 +180,7 @@ impl Journal {
         row: &Confirmed,
         new_epoch: Option<u64>,
     ) -> Result<bool, StoreError> {
-        let Some(store) = self.connect().await?.store.inspectable() else {
-            return Ok(false);
-        };
+        let store = &*self.connect().await?.store;
         Ok(new_epoch.is_none_or(|epoch| epoch > row.epoch)
             && row.epoch <= epoch_floor(store, &row.entity.kind).await?)
     }

@@ -41,7 +41,7 @@ pub(crate) struct Sharing {
 
 #[derive(Default)]
 enum State {
-    /// The system hosts no durable grains, or its store cannot keep the list.
+    /// The system hosts no durable grains.
     #[default]
     Off,
     Unlisted,
@@ -58,10 +58,6 @@ struct Listed {
 }
 
 impl Sharing {
-    pub(crate) fn turn_off(&self) {
-        *self.state.write() = State::Off;
-    }
-
     pub(crate) fn set_unlisted(&self) {
         *self.state.write() = State::Unlisted;
     }

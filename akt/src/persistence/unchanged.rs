@@ -37,8 +37,8 @@ impl Unchanged {
 
 /// Records in `write` that it does not change its entity.
 pub(super) async fn mark(journal: &Journal, write: &mut Write) -> Result<(), StoreError> {
-    // There is nothing to expire, or the store does not support expiry.
-    if write.sequence == 0 || !journal.is_indexed() || !journal.is_inspectable() {
+    // There is nothing to expire.
+    if write.sequence == 0 {
         return Ok(());
     }
     let id = Unchanged::id(write.entity.clone());

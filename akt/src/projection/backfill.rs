@@ -20,7 +20,7 @@ use crate::base::time;
 use crate::grain::durable::hosts::backfills::{self, Backfill};
 use crate::persistence::backfill::{self, LatestEvent};
 use crate::persistence::format::rejected;
-use crate::persistence::journal::{Journal, bounded, inspectable};
+use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::{EntityId, Event};
 use crate::persistence::{Store, polling};
 use crate::system::ActorSystem;
@@ -42,10 +42,6 @@ pub(super) enum Coverage {
     Partial(String),
 }
 
-fn is_supported(store: &dyn Store) -> bool {
-    store.indexed().is_some() && store.inspectable().is_some()
-}
-
 pub(super) async fn coverage(
     system: &ActorSystem,
     record: &Record,
@@ -55,9 +51,7 @@ pub(super) async fn coverage(
     }
     let journal = Journal::of(system);
     let store = &*journal.connect().await?.unencrypted;
-    if !is_supported(store) {
-        return Ok(Coverage::Complete);
-    }
+
     let current = bounded(backfills::current(store, &record.kind)).await;
     Ok(match current.map_err(StoreError::unwritten)? {
         None | Some(Backfill { next: Some(_), .. }) => Coverage::Pending,
@@ -122,16 +116,6 @@ impl Backfiller {
         let connection = journal.connect().await?;
         let list = &*connection.unencrypted;
         let is_new_build = self.attempted != Some(build);
-        if !is_supported(list) {
-            if self.attempted.replace(build).is_none() {
-                tracing::warn!(
-                    projection,
-                    "the store cannot list entities, so a state that was saved without `changes` \
-                     is projected only when its entity next starts"
-                );
-            }
-            return Ok(false);
-        }
 
         let is_idle = !is_new_build && !self.has_reported_wait;
         let slack = if is_idle {
@@ -180,7 +164,7 @@ impl Backfiller {
     ) -> Result<Backfill, StoreError> {
         let options = &self.definition.options;
         let from = pass.next.take().unwrap_or_default();
-        let rows = bounded(inspectable(store)?.list(options.kind, &from, STORE_PAGE)).await?;
+        let rows = bounded(store.list(options.kind, &from, STORE_PAGE)).await?;
         if let Some(last) = rows.last()
             && rows.len() >= STORE_PAGE
         {
@@ -220,7 +204,7 @@ impl Backfiller {
     async fn visit(&self, store: &dyn Store, id: &EntityId) -> Result<(), StoreError> {
         let Definition { options, handler } = &*self.definition;
         for _ in 0..ATTEMPTS {
-            let Some(row) = bounded(inspectable(store)?.read(id)).await? else {
+            let Some(row) = bounded(store.read(id)).await? else {
                 return Ok(());
             };
             let data = match backfill::compare(store, id, &row).await? {

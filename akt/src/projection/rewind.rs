@@ -138,9 +138,9 @@ pub(super) async fn check_entity(
     entity: &EntityId,
     reached: u64,
 ) -> Result<(), StoreError> {
-    let Some(store) = store.inspectable().filter(|_| reached > 0) else {
+    if reached == 0 {
         return Ok(());
-    };
+    }
     let rows = bounded(store.list(&entity.kind, &entity.key, 1)).await?;
     let row = rows.first().filter(|row| row.key == entity.key);
     let last = row.map_or(0, |row| row.last_event);

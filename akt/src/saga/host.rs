@@ -342,8 +342,7 @@ impl<S: Saga> Host<S> {
         let sent = entity.stored_call_time();
         let capacity = match sent {
             None => Capacity::Direct(S::SIGNAL_CAPACITY),
-            Some(_) if signal_pages::is_supported(&ctx.system()) => Capacity::Paged,
-            Some(_) => Capacity::Durable,
+            Some(_) => Capacity::Paged,
         };
         let signal = Buffered::new(name, value, sent.unwrap_or(now).min(now));
         let buffered = self.state.buffer(signal, capacity, now);
@@ -411,7 +410,7 @@ impl<S: Saga> Host<S> {
         self.steps.attach(&mut self.state);
         change(&mut engine, &mut self.state);
         engine.advance(&mut self.state);
-        self.steps.detach(&system, &entity, &mut self.state);
+        self.steps.detach(&entity, &mut self.state);
         if let Some(ended) = attempt.filter(|_| attempt != self.state.keyed_attempt()) {
             entity.delete(ended.record_name());
             if let Some(record) = self.key_record.take().and_then(|slot| slot.get().cloned()) {
@@ -421,7 +420,7 @@ impl<S: Saga> Host<S> {
         report_unread(&entity, &system, engine.id, &engine.effects.unread);
         signal_pages::delete(&entity, &engine.effects.unread);
         if let Some(journal) = self.state.journal_mut() {
-            signal_pages::write_excess(&system, &entity, journal);
+            signal_pages::write_excess(&entity, journal);
         }
         if let Some(journal) = engine.effects.ended.take() {
             report_unread(&entity, &system, engine.id, &journal.signals);

@@ -10,7 +10,7 @@ use crate::base::limits::STORE_PAGE;
 use crate::persistence::data::Page;
 use crate::persistence::expiry;
 use crate::persistence::format::SUSPENDED_SAGAS_KIND;
-use crate::persistence::journal::{Journal, bounded, inspectable};
+use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::listing;
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, RecordId};
@@ -56,7 +56,7 @@ pub(super) async fn page(
     after: Bytes,
 ) -> Result<Page<String, Bytes>, StoreError> {
     let journal = Journal::of(system);
-    let store = inspectable(&*journal.connect().await?.store)?;
+    let store = &*journal.connect().await?.store;
     let after = RecordId {
         entity: owner(kind),
         name: after,

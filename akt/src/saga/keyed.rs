@@ -78,8 +78,8 @@ fn is_refusal(fault: &AskFault) -> bool {
 
 impl KeyedAction {
     /// Returns `true` if the call's commit can depend on a record of its attempt.
-    pub(super) fn needs_record(&self, system: &ActorSystem) -> bool {
-        matches!(self.request, KeyedRequest::Transaction(_)) && Journal::of(system).is_indexed()
+    pub(super) fn needs_record(&self) -> bool {
+        matches!(self.request, KeyedRequest::Transaction(_))
     }
 
     async fn depend_on_attempt(&mut self, caller: &Caller) -> Result<(), AttemptError> {
@@ -206,8 +206,7 @@ impl KeyedAction {
                 let response = ask().await?;
                 let journal = Journal::of(grains.cluster().system());
                 // Only the ask that commits is told the record of the key, so a repeat looks for it.
-                let needs_record =
-                    response.is_ok() && key_record.get().is_none() && journal.is_indexed();
+                let needs_record = response.is_ok() && key_record.get().is_none();
                 let Some(coordinator) = begin.coordinator().filter(|_| needs_record) else {
                     return Ok(response);
                 };

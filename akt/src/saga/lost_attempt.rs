@@ -24,7 +24,7 @@ use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::journal::{Journal, bounded, indexed};
+use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::restore::CommittedRow;
 use crate::persistence::store::RecordId;
@@ -68,7 +68,7 @@ impl AttemptGuard {
             return self.row.is_lost().await;
         };
         let journal = Journal::of(&self.system);
-        let store = indexed(&*journal.connect().await?.store)?;
+        let store = &*journal.connect().await?.store;
         Ok(bounded(store.find(vec![record.clone()])).await?.is_empty())
     }
 }

@@ -101,9 +101,7 @@ pub(super) fn wait_label(name: &str) -> String {
 #[derive(Clone, Copy)]
 pub(super) enum Capacity {
     Direct(usize),
-    /// The sender cannot retry, so the signal may take all the space that the state has left.
-    Durable,
-    /// The same, and the excess is moved to [pages](Page).
+    /// The sender cannot retry, so what does not fit in the state is moved to [pages](Page).
     Paged,
 }
 
@@ -204,7 +202,7 @@ impl State {
                     .any(|signal| Page::of(signal).is_some());
                 fits_inline && !has_pages && count <= most && bytes <= SAGA_SIGNAL_BYTES
             }
-            Capacity::Durable => fits_inline,
+
             // This fails only once the placeholders fill the state.
             Capacity::Paged => inline <= INLINE_BYTES,
         };

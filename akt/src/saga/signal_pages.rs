@@ -15,7 +15,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::DURABLE_RECORD_BYTES;
 use crate::persistence::entity::Entity;
 use crate::persistence::format;
-use crate::persistence::journal::{self as store, bounded, indexed};
+use crate::persistence::journal::{self as store, bounded};
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{Record, RecordId};
 use crate::system::ActorSystem;
@@ -83,7 +83,7 @@ impl Page {
             name: self.record_name(),
         };
         let access = store::Journal::of(system);
-        let store = indexed(&*access.connect().await?.store)?;
+        let store = &*access.connect().await?.store;
         let records = bounded(store.find(vec![id])).await?;
         let content: Content = records
             .first()
@@ -99,10 +99,6 @@ impl Page {
     }
 }
 
-pub(super) fn is_supported(system: &ActorSystem) -> bool {
-    store::Journal::of(system).is_indexed()
-}
-
 /// Deletes the pages of signals that will never be received.
 pub(super) fn delete(entity: &Entity, signals: &[Buffered]) {
     for page in signals.iter().filter_map(Page::of) {
@@ -111,8 +107,8 @@ pub(super) fn delete(entity: &Entity, signals: &[Buffered]) {
 }
 
 /// Writes pages until the remaining signals fit in the state.
-pub(super) fn write_excess(system: &ActorSystem, entity: &Entity, journal: &mut Journal) {
-    while journal.inline_signal_bytes() > INLINE_BYTES && is_supported(system) {
+pub(super) fn write_excess(entity: &Entity, journal: &mut Journal) {
+    while journal.inline_signal_bytes() > INLINE_BYTES {
         let Some(run) = largest_run(journal) else {
             return;
         };

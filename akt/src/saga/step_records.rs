@@ -10,7 +10,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{SAGA_STEPS_INLINE, STORE_PAGE};
 use crate::persistence::entity::Entity;
 use crate::persistence::format;
-use crate::persistence::journal::{self as store, bounded, indexed};
+use crate::persistence::journal::{self as store, bounded};
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record};
 use crate::system::ActorSystem;
@@ -72,11 +72,9 @@ impl StepRecords {
     }
 
     /// Takes the steps out of a long journal, and updates the records in the running step.
-    pub(super) fn detach(&mut self, system: &ActorSystem, entity: &Entity, state: &mut State) {
+    pub(super) fn detach(&mut self, entity: &Entity, state: &mut State) {
         let is_separate = |journal: &&mut Journal| {
-            journal.separate_steps > 0
-                || (journal.steps.len() > SAGA_STEPS_INLINE
-                    && store::Journal::of(system).is_indexed())
+            journal.separate_steps > 0 || journal.steps.len() > SAGA_STEPS_INLINE
         };
         let mut needed = 0;
         if let Some(journal) = state.journal_mut().filter(is_separate) {
@@ -104,7 +102,7 @@ async fn read_page(
     after: Bytes,
 ) -> Result<Vec<Record>, StoreError> {
     let journal = store::Journal::of(system);
-    let store = indexed(&*journal.connect().await?.store)?;
+    let store = &*journal.connect().await?.store;
     let end = RecordKind::SagaStep.end();
     let page = bounded(store.scan(saga, &after, &end, STORE_PAGE));
     page.await.map_err(StoreError::unwritten)

@@ -1,21 +1,23 @@
 //! A node whose sockets each have their own user, checked by a policy and a call hook.
 
+#[allow(dead_code, unreachable_pub, reason = "the tests use the rest")]
+#[path = "../../../tests/src/wrapper.rs"]
+mod wrapper;
+
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use akt::Node;
 use akt::actor::{CallInfo, Caller};
 use akt::grain::live::Broadcast;
 use akt::http::Api;
-use akt::persistence::store::{
-    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, StoreFuture, Write,
-    WriteOutcome,
-};
-use akt::persistence::{MemoryStore, Store};
+use akt::persistence::MemoryStore;
 use akt::prelude::*;
 use axum::Router;
 use axum::http::request::Parts;
 use tokio::net::TcpListener;
 
+use self::wrapper::{Observer, Wrapper};
 use crate::server::TEXT;
 
 #[message]
@@ -68,7 +70,7 @@ pub async fn start(listener: TcpListener) -> RoomRef {
     let node = Node::builder("bench")
         .read_env(false)
         .handle_signals(false)
-        .store(CountingStore(MemoryStore::new()))
+        .store(counting_store())
         .grain::<Room>();
     let node = node.start().await.unwrap();
     let room = node.grain::<Room>(0);
@@ -90,66 +92,9 @@ pub fn store_operations() -> u64 {
     STORE_OPERATIONS.load(Ordering::Relaxed)
 }
 
-struct CountingStore(MemoryStore);
-
-impl CountingStore {
-    fn count(&self) -> &MemoryStore {
+fn counting_store() -> Wrapper {
+    let count = |_| {
         STORE_OPERATIONS.fetch_add(1, Ordering::Relaxed);
-        &self.0
-    }
-}
-
-impl Store for CountingStore {
-    fn id(&self) -> u64 {
-        self.0.id()
-    }
-
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        self.count().activate(entities)
-    }
-
-    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        self.count().commit(writes)
-    }
-
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.count().events(entity, after, limit)
-    }
-
-    fn slice_events<'a>(
-        &'a self,
-        kind: &'a str,
-        ranges: &'a [SliceRange],
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.count().slice_events(kind, ranges, limit)
-    }
-
-    fn projections(&self) -> &dyn ProjectionStore {
-        self.count().projections()
-    }
-
-    fn due<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Record>> {
-        self.count().due(entity, now, limit)
-    }
-
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
-        Store::claim(self.count(), kind, now, until, limit)
-    }
+    };
+    Wrapper::new(Arc::new(MemoryStore::new()), Observer(count))
 }

@@ -1,7 +1,8 @@
 //! Durable grains in a simulated cluster.
 
 use akt::Node;
-use akt::persistence::{Store, StoreErrorKind};
+use akt::persistence::StoreErrorKind;
+use akt::persistence::store::InspectableStore;
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 
@@ -121,9 +122,7 @@ fn keys_hold_during_a_rolling_restart() {
         assert_eq!(sim.run_on(0, read), Ok(100 * rounds));
     }
     let store = sim.store(0).clone();
-    let usage = sim.run_on(0, |_| async move {
-        store.inspectable().unwrap().usage().await.unwrap()
-    });
+    let usage = sim.run_on(0, |_| async move { store.usage().await.unwrap() });
     let gauges = usage.iter().find(|usage| usage.kind == "Gauge").unwrap();
     assert_eq!(gauges.records, GAUGES * (2 * rounds + 1));
 }

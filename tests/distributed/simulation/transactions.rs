@@ -7,10 +7,7 @@ use std::sync::{Arc, Mutex};
 use akt::Node;
 use akt::grain::{Calls, TransactionError};
 use akt::node::NodeBuilder;
-use akt::persistence::store::{
-    Activation, Claimed, EntityId, Event, ProjectionStore, Record, SliceRange, StoreFuture, Write,
-    WriteOutcome,
-};
+use akt::persistence::store::{StoreFuture, Write, WriteOutcome};
 use akt::persistence::{Fault, MemoryStore, Store, StoreSource};
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
@@ -18,6 +15,7 @@ use akt::testkit::sim::Simulation;
 use akt_tests::harness::{Harness, History};
 #[cfg(unix)]
 use akt_tests::support::Wait;
+use akt_tests::wrapper::{Hooks, Wrapper};
 use porcupine_rs::{Model, Operation};
 use serde::{Deserialize, Serialize};
 
@@ -369,80 +367,35 @@ fn transfers_are_linearizable_under_random_faults() {
     }
 }
 
-/// A fake store that commits each write of a transaction on its own.
-struct Separately(MemoryStore);
+/// Commits each write of a transaction on its own.
+struct Separately;
 
-impl Store for Separately {
-    fn commit_transactions(&self, all: Vec<Vec<Write>>) -> StoreFuture<'_, Vec<WriteOutcome>> {
+impl Hooks for Separately {
+    fn commit_transactions<'a>(
+        &'a self,
+        inner: &'a dyn Store,
+        all: Vec<Vec<Write>>,
+    ) -> StoreFuture<'a, Vec<WriteOutcome>> {
         Box::pin(async move {
             let mut outcomes = Vec::new();
             for writes in all {
-                let is_committed = !self
-                    .0
+                let has_conflict = inner
                     .commit(writes)
                     .await?
                     .contains(&WriteOutcome::Conflict);
-                outcomes.push(match is_committed {
-                    true => WriteOutcome::Committed,
-                    false => WriteOutcome::Conflict,
+                outcomes.push(match has_conflict {
+                    true => WriteOutcome::Conflict,
+                    false => WriteOutcome::Committed,
                 });
             }
             Ok(outcomes)
         })
     }
-
-    fn id(&self) -> u64 {
-        self.0.id()
-    }
-
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        self.0.activate(entities)
-    }
-
-    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        self.0.commit(writes)
-    }
-
-    fn events<'a>(
-        &'a self,
-        id: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.0.events(id, after, limit)
-    }
-
-    fn slice_events<'a>(
-        &'a self,
-        kind: &'a str,
-        ranges: &'a [SliceRange],
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.0.slice_events(kind, ranges, limit)
-    }
-
-    fn projections(&self) -> &dyn ProjectionStore {
-        self.0.projections()
-    }
-
-    fn due<'a>(&'a self, id: &'a EntityId, now: u64, limit: usize) -> StoreFuture<'a, Vec<Record>> {
-        self.0.due(id, now, limit)
-    }
-
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
-        self.0.claim(kind, now, until, limit)
-    }
 }
 
 #[test]
 fn check_fails_if_grains_commit_separately() {
-    let store = StoreSource::from(Separately(MemoryStore::new()));
+    let store = StoreSource::from(Wrapper::new(Arc::new(MemoryStore::new()), Separately));
     let mut run = Run::new(1, Some(store));
     // Both sides of a partition activate the grains, so some writes of a transaction are stale.
     run.sim.partition(&[0]);

@@ -403,7 +403,6 @@ async fn rebuilding_transient_fields_needs_no_store_and_keeps_timers_and_pipes()
     room.freeze().await.unwrap();
     room.listen().await.unwrap();
     let rows = async || {
-        let store = store.inspectable().unwrap();
         let mut kinds = store.kinds().await.unwrap();
         kinds.retain(|kind| !kind.starts_with("akt."));
         store.list(&kinds[0], &[], 10).await.unwrap()

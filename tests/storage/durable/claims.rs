@@ -246,8 +246,7 @@ async fn with_lost_index() -> Node {
     let node = with_holder_in(store.clone()).await;
     pass(5).await;
     let index = IndexId::new("claims.Room", "slug:1:unique:string");
-    let indexes = store.secondary_indexes().unwrap();
-    assert!(indexes.drop_index(index, 9).await.unwrap());
+    assert!(store.drop_index(index, 9).await.unwrap());
     node
 }
 

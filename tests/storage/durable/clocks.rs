@@ -10,7 +10,7 @@ use akt::persistence::PostgresStore;
 use akt_tests::support::eventually;
 
 use crate::durable::cluster::identity;
-use crate::durable::fakes::WithClock;
+use crate::durable::fakes::with_clock;
 use crate::durable::fixtures::*;
 use crate::durable::postgres::database;
 
@@ -176,14 +176,11 @@ async fn only_node_uses_the_earlier_of_its_clock_and_the_stores() {
     for shown in [own - 3600, own + 3600] {
         let reads = Arc::new(AtomicU64::new(0));
         let counter = Arc::clone(&reads);
-        let clock = Box::new(move || {
+        let store = with_clock(move || {
             counter.fetch_add(1, Ordering::Relaxed);
             shown * 1000
         });
-        let store = WithClock {
-            store: MemoryStore::new(),
-            clock,
-        };
+
         let node = builder(store).grain::<Bell>().start().await.unwrap();
         let used = node.grain::<Bell>(0).seconds().await.unwrap();
         assert!(used.abs_diff(own.min(shown)) < 600, "{used}");

@@ -103,7 +103,7 @@ async fn node_that_finds_another_store_after_its_start_stops_hosting() {
         assert_eq!(filled(&list, 1).await[0], 1);
     }
     until("it has no grains", || late.grains().count() == 0).await;
-    let kinds = wrong.inspectable().unwrap().kinds().await.unwrap();
+    let kinds = wrong.kinds().await.unwrap();
     assert!(!kinds.contains(&"List".to_owned()), "{kinds:?}");
 }
 

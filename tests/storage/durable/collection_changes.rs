@@ -155,11 +155,8 @@ async fn occurrences(store: &MemoryStore, text: &str) -> usize {
 
 async fn occurrences_in(store: &MemoryStore, key: String, text: &str) -> usize {
     let id = entity("Room", &key);
-    let row = store.inspectable().unwrap().read(&id).await.unwrap();
-    let entries = store
-        .indexed()
-        .unwrap()
-        .scan(&id, &[ENTRY_PREFIX], &[u8::MAX], 9999);
+    let row = store.read(&id).await.unwrap();
+    let entries = store.scan(&id, &[ENTRY_PREFIX], &[u8::MAX], 9999);
     let values = entries.await.unwrap().into_iter().map(|entry| entry.data);
     values
         .chain(row.unwrap().snapshot.state)

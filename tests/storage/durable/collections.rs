@@ -139,7 +139,7 @@ pub async fn entry_records(store: &MemoryStore, kind: &str) -> Vec<Record> {
             bytes: 1 << 30,
         },
     };
-    store.entries().unwrap().range(range).await.unwrap().records
+    store.range(range).await.unwrap().records
 }
 
 #[tokio::test(start_paused = true)]

@@ -225,11 +225,11 @@ async fn purges(node: &Node, raw: &dyn Store) {
     })
     .await
     .unwrap();
-    let paused = raw.inspectable().unwrap().read(&id).await.unwrap().unwrap();
+    let paused = raw.read(&id).await.unwrap().unwrap();
     let stored = stored_list(node, "purged");
     stored.purge().await.unwrap();
     assert!(!stored.exists().await.unwrap());
-    let records = raw.indexed().unwrap().scan(&id, &[1], &[255], 9).await;
+    let records = raw.scan(&id, &[1], &[255], 9).await;
     assert_eq!(records.unwrap(), []);
     let late = Write::new(id, paused.epoch, paused.sequence);
     let outcomes = raw.commit(vec![late]).await.unwrap();

@@ -57,12 +57,7 @@ fn encrypted(store: impl Into<StoreSource>) -> NodeBuilder {
 }
 
 async fn rows(store: &dyn Store, kind: &str) -> Vec<ListedEntity> {
-    store
-        .inspectable()
-        .unwrap()
-        .list(kind, &[], 1000)
-        .await
-        .unwrap()
+    store.list(kind, &[], 1000).await.unwrap()
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,7 +5,6 @@ use std::time::{Duration, UNIX_EPOCH};
 use akt::persistence::StoreSource;
 use akt_tests::support::Warnings;
 
-use crate::durable::fakes::Unindexed;
 use crate::durable::fixtures::*;
 
 #[grain(key = String, name = "Monitor", idle = "300ms", durable)]
@@ -117,47 +116,38 @@ async fn start_all(store: impl Into<StoreSource>, seconds: u64) -> Node {
     builder.start().await.unwrap()
 }
 
-fn both_stores() -> [StoreSource; 2] {
-    [
-        MemoryStore::new().into(),
-        Unindexed(MemoryStore::new()).into(),
-    ]
-}
-
 #[tokio::test(start_paused = true)]
 async fn reminders_of_the_start_hook_fire() {
-    for store in both_stores() {
-        let node = start_all(store, 0).await;
-        let repeats = node.grain::<Monitor>("repeats".into());
-        let once = node.grain::<Monitor>("once".into());
-        repeats.counts().await.unwrap();
-        once.counts().await.unwrap();
-        pass(16).await;
-        assert_eq!(repeats.counts().await.unwrap()[0], 10);
-        assert_eq!(once.counts().await, Ok([0, 1]));
-        node.shutdown().await;
-    }
+    let store = MemoryStore::new();
+    let node = start_all(store, 0).await;
+    let repeats = node.grain::<Monitor>("repeats".into());
+    let once = node.grain::<Monitor>("once".into());
+    repeats.counts().await.unwrap();
+    once.counts().await.unwrap();
+    pass(16).await;
+    assert_eq!(repeats.counts().await.unwrap()[0], 10);
+    assert_eq!(once.counts().await, Ok([0, 1]));
+    node.shutdown().await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn start_hook_keeps_reminder_due_on_faster_clock() {
     // The reminder is due at 4 s. Another node, whose clock is ahead, may wake the grain before.
     for (woken_at, expiries) in [(3500, 1), (2500, 0)] {
-        for store in both_stores() {
-            let node = start_all(store.clone(), 0).await;
-            let monitor = node.grain::<Monitor>("once".into());
-            monitor.counts().await.unwrap();
-            node.shutdown().await;
+        let store = MemoryStore::new();
+        let node = start_all(store.clone(), 0).await;
+        let monitor = node.grain::<Monitor>("once".into());
+        monitor.counts().await.unwrap();
+        node.shutdown().await;
 
-            let clock = UNIX_EPOCH + Duration::from_millis(woken_at);
-            let builder = builder(store).system(move |system| system.wall_clock_from(clock));
-            let node = builder.grain::<Monitor>().start().await.unwrap();
-            let monitor = node.grain::<Monitor>("once".into());
-            assert_eq!(monitor.counts().await, Ok([0, 0]));
-            pass(3).await;
-            assert_eq!(monitor.counts().await, Ok([0, expiries]), "{woken_at} ms");
-            node.shutdown().await;
-        }
+        let clock = UNIX_EPOCH + Duration::from_millis(woken_at);
+        let builder = builder(store).system(move |system| system.wall_clock_from(clock));
+        let node = builder.grain::<Monitor>().start().await.unwrap();
+        let monitor = node.grain::<Monitor>("once".into());
+        assert_eq!(monitor.counts().await, Ok([0, 0]));
+        pass(3).await;
+        assert_eq!(monitor.counts().await, Ok([0, expiries]), "{woken_at} ms");
+        node.shutdown().await;
     }
 }
 
@@ -202,24 +192,23 @@ async fn canceling_or_another_interval_restarts_a_reminder() {
 
 #[tokio::test(start_paused = true)]
 async fn work_from_an_outage_runs_in_order_of_time() {
-    for store in both_stores() {
-        let node = node_at(store.clone(), 100).await;
-        let a = list(&node, "a");
-        run(&a, |_, ctx| {
-            ctx.become_(ListState::Closed);
-            ctx.reminder("warn").once(secs(10), |me| me.push(1));
-            ctx.reminder("expire").once(secs(20), |me| me.push(3));
-            ctx.reminder("archive").once(secs(30), |me| me.push(4));
-        })
-        .await
-        .unwrap();
-        pass(15).await;
-        list(&node, "b").forward(a, 2).await.unwrap();
-        node.shutdown().await;
-        let node = node_at(store, 1000).await;
-        assert_eq!(filled(&list(&node, "a"), 4).await, [1, 2, 3, 4]);
-        node.shutdown().await;
-    }
+    let store = MemoryStore::new();
+    let node = node_at(store.clone(), 100).await;
+    let a = list(&node, "a");
+    run(&a, |_, ctx| {
+        ctx.become_(ListState::Closed);
+        ctx.reminder("warn").once(secs(10), |me| me.push(1));
+        ctx.reminder("expire").once(secs(20), |me| me.push(3));
+        ctx.reminder("archive").once(secs(30), |me| me.push(4));
+    })
+    .await
+    .unwrap();
+    pass(15).await;
+    list(&node, "b").forward(a, 2).await.unwrap();
+    node.shutdown().await;
+    let node = node_at(store, 1000).await;
+    assert_eq!(filled(&list(&node, "a"), 4).await, [1, 2, 3, 4]);
+    node.shutdown().await;
 }
 
 /// A reactivated sender's call has its place among those of a busy one.

@@ -66,7 +66,7 @@ async fn purge(node: &Node, key: u8) {
 }
 
 async fn has_rows(store: &MemoryStore) -> bool {
-    let rows = store.inspectable().unwrap().list("Visits", &[], 1);
+    let rows = store.list("Visits", &[], 1);
     !rows.await.unwrap().is_empty()
 }
 

@@ -8,6 +8,9 @@ use akt::cron::Cron;
 use akt::node::NodeBuilder;
 pub use akt::persistence::StoreErrorKind::*;
 use akt::persistence::store::EntityId;
+pub use akt::persistence::store::{
+    EntryStore as _, IndexedStore as _, InspectableStore as _, SecondaryIndexStore as _,
+};
 pub use akt::persistence::{Fault, MemoryStore, Store};
 use akt::persistence::{StoreErrorKind, StoreSource};
 pub use akt::prelude::*;

@@ -13,7 +13,7 @@ use axum::{Router, ServiceExt};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
-use crate::durable::fakes::Throttled;
+use crate::durable::fakes::throttled;
 use crate::durable::fixtures::*;
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -231,7 +231,7 @@ async fn overload_keeps_its_goodput_and_ends_with_the_load() {
 async fn check_overloaded_store(route: Route, are_grains_new: bool) {
     // A new grain needs a load as well as a write.
     let capacity = if are_grains_new { 62 } else { 125 };
-    let store = Throttled::new(MemoryStore::new(), Duration::from_millis(8));
+    let store = throttled(MemoryStore::new(), Duration::from_millis(8));
     let node = builder(store).grain::<Stored>().grain::<Volatile>();
     let mut service = Service::on(node.start().await.unwrap(), route);
     let mut clients = (SLOW_KEYS.end..).map(|key| Client { key, ..CLIENT });

@@ -7,8 +7,8 @@ use std::time::Duration;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore, SqliteKeyStore};
 use akt::persistence::store::IndexState::{Complete, Stale};
 use akt::persistence::store::{
-    EntityId, IndexChange, IndexId, IndexScan, IndexUpdate, ScannedIndex, Snapshot, ValueRange,
-    Write, WriteOutcome,
+    EntityId, IndexChange, IndexId, IndexScan, IndexUpdate, ScannedIndex, SecondaryIndexStore,
+    Snapshot, ValueRange, Write, WriteOutcome,
 };
 use akt::persistence::{KindRename, MemoryStore, Store, StoreErrorKind, StoreSource, backup};
 use bytes::Bytes;
@@ -31,10 +31,9 @@ pub async fn open(url: &str) -> Arc<dyn Store> {
 }
 
 pub async fn complete_index(store: &dyn Store) {
-    let indexes = store.secondary_indexes().unwrap();
-    indexes.begin_build(by_email(), 1).await.unwrap();
+    store.begin_build(by_email(), 1).await.unwrap();
     assert!(
-        indexes
+        store
             .finish_build(by_email(), 1, Bytes::new())
             .await
             .unwrap()
@@ -67,12 +66,7 @@ pub async fn new_write(store: &dyn Store, key: &'static str, change: IndexChange
 
 pub async fn find(store: &dyn Store) -> ScannedIndex {
     let scan = IndexScan::new(by_email(), ValueRange::Equal(EMAIL.into()), 9);
-    store
-        .secondary_indexes()
-        .unwrap()
-        .scan_index(scan)
-        .await
-        .unwrap()
+    store.scan_index(scan).await.unwrap()
 }
 
 pub async fn write_sample(store: &dyn Store) {
@@ -162,11 +156,7 @@ async fn role_without_privileges_keeps_writing() {
     execute(&url, create).await;
     let server = url.rsplit_once('@').unwrap().1;
     let app = open(&format!("postgres://index_app:app@{server}")).await;
-    let refused = app
-        .secondary_indexes()
-        .unwrap()
-        .begin_build(by_email(), 1)
-        .await;
+    let refused = app.begin_build(by_email(), 1).await;
     assert_eq!(refused.unwrap_err().kind(), StoreErrorKind::Config);
 
     complete_index(&*owner).await;
@@ -285,10 +275,9 @@ async fn hashes_survive_rotation_but_not_erasure() {
         Stale,
         "the old index has no hashes"
     );
-    let indexes = store.secondary_indexes().unwrap();
-    let old = indexes.indexes("User").await.unwrap().remove(0);
+    let old = store.indexes("User").await.unwrap().remove(0);
     assert!(
-        indexes
+        store
             .drop_index(IndexId::new("User", old.name), 9)
             .await
             .unwrap()
@@ -301,7 +290,7 @@ async fn hashes_survive_rotation_but_not_erasure() {
         to: None,
     };
     let scan = IndexScan::new(IndexId::new("User", "#email"), all, 9);
-    let stored = plain.secondary_indexes().unwrap().scan_index(scan).await;
+    let stored = plain.scan_index(scan).await;
     assert_eq!(stored.unwrap().rows[0].value.len(), 32);
 
     let both = encryption(2).also_accept(MasterKey::new([1; 32]));

@@ -9,9 +9,8 @@ use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::EntityId;
 use akt::saga::{Saga, SagaCtx, SagaSignal};
 use akt::wire::KeyBytes;
-use akt_tests::support::{Warnings, eventually};
+use akt_tests::support::eventually;
 
-use crate::durable::fakes::Unindexed;
 use crate::durable::fixtures::*;
 use crate::durable::old_forms::{named, rewrite_records, stored_value};
 
@@ -83,7 +82,7 @@ async fn visit_ageless(store: &MemoryStore, day: u64, key: &str) -> u64 {
 }
 
 async fn records(store: &MemoryStore, kind: &str) -> u64 {
-    let usage = store.inspectable().unwrap().usage().await.unwrap();
+    let usage = store.usage().await.unwrap();
     let usage = usage.iter().find(|usage| usage.kind == kind);
     usage.map_or(0, |usage| usage.records)
 }
@@ -311,16 +310,6 @@ async fn sweeps_continue_after_an_outage() {
     store.heal();
     pass(5).await;
     assert_eq!(records(&store, "Brief").await, 0);
-}
-
-#[tokio::test(start_paused = true)]
-async fn store_that_cannot_be_swept_is_reported_once() {
-    let warnings = Warnings::capture();
-    let node = builder(Unindexed(MemoryStore::new())).grain::<Brief>();
-    let _node = node.start().await.unwrap();
-    pass(5).await;
-    let log = warnings.take();
-    assert_eq!(log.matches("old idempotency keys").count(), 1, "{log}");
 }
 
 async fn check_in_real_time(url: String) {

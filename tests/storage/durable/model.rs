@@ -6,7 +6,6 @@ use std::time::{Duration, UNIX_EPOCH};
 use akt::persistence::StoreSource;
 use akt_tests::support::Seeded;
 
-use crate::durable::fakes::Unindexed;
 use crate::durable::fixtures::*;
 
 const SHOPS: u64 = 3;
@@ -439,12 +438,6 @@ async fn memory_store_matches_the_model() {
         let store = MemoryStore::new();
         check_history(store.clone(), Some(store)).await;
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn unindexed_store_matches_the_model() {
-    let store = MemoryStore::new();
-    check_history(Unindexed(store.clone()), Some(store)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

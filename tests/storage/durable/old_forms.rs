@@ -22,7 +22,7 @@ pub fn stored_value(value: &impl Wire) -> Bytes {
 /// Replaces the data of an entity's idempotency keys, reminders and durable sends.
 pub async fn rewrite_records(store: &MemoryStore, id: EntityId, rewrite: impl Fn(&[u8]) -> Bytes) {
     let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
-    let records = store.indexed().unwrap().scan(&id, &[1], &[0xFF], 99);
+    let records = store.scan(&id, &[1], &[0xFF], 99);
     let mut write = Write::new(id.clone(), row.epoch, row.sequence);
     write.put = records.await.unwrap();
     assert!(!write.put.is_empty());

@@ -16,7 +16,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
-use crate::durable::fakes::Throttled;
+use crate::durable::fakes::throttled;
 use crate::durable::fixtures::*;
 
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -125,7 +125,7 @@ type Calls = JoinSet<(Result<u64, AskError>, Duration)>;
 impl Fixture {
     async fn start() -> Self {
         let store = MemoryStore::new();
-        Self::on(Throttled::new(store.clone(), COST), store).await
+        Self::on(throttled(store.clone(), COST), store).await
     }
 
     async fn on(source: impl Into<StoreSource>, store: MemoryStore) -> Self {
@@ -302,7 +302,7 @@ async fn cold_restart_under_full_load() {
     join_all((0..KEYS).map(|key| stopped.counter(key).add().into_future())).await;
     stopped.node.shutdown().await;
     let store = stopped.store;
-    let fixture = Fixture::on(Throttled::new(store.clone(), COST), store).await;
+    let fixture = Fixture::on(throttled(store.clone(), COST), store).await;
     let mut keys = (0..KEYS).cycle();
     let mut call = || {
         fixture

@@ -80,12 +80,7 @@ async fn page_ends_at_its_size() {
         entity: entity("List", KEY),
         now: 7_200_000,
     };
-    let pages = store
-        .indexed()
-        .unwrap()
-        .due_pages(vec![query], limit)
-        .await
-        .unwrap();
+    let pages = store.due_pages(vec![query], limit).await.unwrap();
     assert_eq!(pages[0].records.len(), 2);
     assert!(pages[0].are_sends_cut && pages[0].are_timed_cut);
 }

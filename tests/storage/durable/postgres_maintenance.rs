@@ -85,7 +85,6 @@ async fn login(url: &str, role: &str) -> String {
 async fn index_maintenance_names_its_blocker_and_does_not_queue() {
     let url = database("blocked_index").await;
     let store = open_settled(&url).await;
-    let indexes = store.secondary_indexes().unwrap();
     new_write(&*store, "a", IndexChange::Keep).await;
     let fill = IndexFill {
         index: by_email(),
@@ -102,13 +101,13 @@ async fn index_maintenance_names_its_blocker_and_does_not_queue() {
     };
     for step in ["create", "rebuild", "fill", "finish", "drop"] {
         let run = async || match step {
-            "fill" => indexes.fill_index(fill.clone()).await.map(drop),
-            "finish" => indexes
+            "fill" => store.fill_index(fill.clone()).await.map(drop),
+            "finish" => store
                 .finish_build(by_email(), 1, Bytes::new())
                 .await
                 .map(drop),
-            "drop" => indexes.drop_index(by_email(), 9).await.map(drop),
-            _ => indexes.begin_build(by_email(), 1).await,
+            "drop" => store.drop_index(by_email(), 9).await.map(drop),
+            _ => store.begin_build(by_email(), 1).await,
         };
         let sql = match step {
             "finish" => "UPDATE akt_entities SET state = 'x'",
@@ -166,8 +165,7 @@ async fn ordinary_autovacuum_yields_to_the_first_index() {
     let store = open_settled(&url).await;
     execute(&url, SLOW_VACUUM).await;
     soon(until_found(&connect(&url).await, RUNNING)).await;
-    let indexes = store.secondary_indexes().unwrap();
-    soon(async { while indexes.begin_build(by_email(), 1).await.is_err() {} }).await;
+    soon(async { while store.begin_build(by_email(), 1).await.is_err() {} }).await;
 }
 
 /// Lists the store's objects with their definitions.

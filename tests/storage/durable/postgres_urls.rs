@@ -361,7 +361,7 @@ async fn tables_can_be_published() {
             .await
             .unwrap();
         let store = PostgresStore::connect(&url).await.unwrap();
-        assert!(store.indexed().is_some());
+        store.kinds().await.unwrap();
         let node = node_at(store, 0).await;
         assert_eq!(list(&node, "new").push(1).await, Ok(1));
         node.shutdown().await;

@@ -4,9 +4,8 @@ use std::collections::{HashMap, HashSet};
 use std::time::{Duration, UNIX_EPOCH};
 
 use akt::persistence::StoreSource;
-use akt::persistence::store::IndexedStore;
+use akt::persistence::store::{IndexedStore, Write};
 
-use crate::durable::fakes::Unindexed;
 use crate::durable::fixtures::*;
 
 mod first {
@@ -109,27 +108,22 @@ async fn stored_keys(store: &MemoryStore) -> usize {
 
 #[tokio::test(start_paused = true)]
 async fn key_lasts_an_hour_or_while_it_is_among_the_last() {
-    let sources: [StoreSource; 2] = [
-        MemoryStore::new().into(),
-        Unindexed(MemoryStore::new()).into(),
-    ];
-    for store in sources {
-        let node = start_as::<first::Till>(store.clone(), 0).await;
-        charge_all(&till(&node), 0..1500).await;
-        node.shutdown().await;
+    let store = MemoryStore::new();
+    let node = start_as::<first::Till>(store.clone(), 0).await;
+    charge_all(&till(&node), 0..1500).await;
+    node.shutdown().await;
 
-        let node = start_as::<first::Till>(store.clone(), 3590).await;
-        assert_eq!(
-            charge_all(&till(&node), 0..1500).await,
-            Vec::from_iter(1..=1500)
-        );
-        node.shutdown().await;
+    let node = start_as::<first::Till>(store.clone(), 3590).await;
+    assert_eq!(
+        charge_all(&till(&node), 0..1500).await,
+        Vec::from_iter(1..=1500)
+    );
+    node.shutdown().await;
 
-        let node = start_as::<first::Till>(store, 3610).await;
-        assert_eq!(charge_all(&till(&node), 476..477).await, [477]);
-        assert_eq!(charge_all(&till(&node), 475..476).await, [1501]);
-        node.shutdown().await;
-    }
+    let node = start_as::<first::Till>(store, 3610).await;
+    assert_eq!(charge_all(&till(&node), 476..477).await, [477]);
+    assert_eq!(charge_all(&till(&node), 475..476).await, [1501]);
+    node.shutdown().await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -167,14 +161,20 @@ async fn expired_keys_are_deleted_without_an_activation() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn keys_are_counted_again_after_a_node_without_the_index_wrote() {
+async fn keys_are_counted_again_after_a_write_without_a_summary() {
     let store = MemoryStore::new();
-    for (round, is_indexed) in [true, false, true].into_iter().enumerate() {
-        let source: StoreSource = match is_indexed {
-            true => store.clone().into(),
-            false => Unindexed(store.clone()).into(),
-        };
-        let node = node_at(source, 0).await;
+    let mut first_summary = None;
+    for round in 0..3 {
+        // Some releases of akt 0.1 have added keys without updating the summary.
+        if round == 2 {
+            let id = entity("List", "a");
+            let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+            let mut write = Write::new(id, row.epoch, row.sequence);
+            write.last_event = row.last_event;
+            write.summary = first_summary.take();
+            store.commit(vec![write]).await.unwrap();
+        }
+        let node = node_at(store.clone(), 0).await;
         for key in [2 * round, 2 * round + 1] {
             let reply = list(&node, "a")
                 .push(1)
@@ -183,6 +183,15 @@ async fn keys_are_counted_again_after_a_node_without_the_index_wrote() {
             assert_eq!(reply, Ok(key as u64 + 1));
         }
         node.shutdown().await;
+        if round == 0 {
+            let loaded = store
+                .load(vec![entity("List", "a")])
+                .await
+                .unwrap()
+                .remove(0);
+            first_summary = loaded.unwrap().summary;
+            assert!(first_summary.is_some());
+        }
     }
     let a = list(&node_at(store, 0).await, "a");
     assert_eq!(a.push(1).idempotency_key("3").await, Ok(4));

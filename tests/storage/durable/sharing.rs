@@ -9,7 +9,6 @@ use akt::system::Phase;
 use akt_tests::support::Warnings;
 use tokio::time::Instant;
 
-use crate::durable::fakes::Unindexed;
 use crate::durable::fixtures::*;
 use crate::durable::restore::Strict;
 
@@ -49,7 +48,7 @@ async fn exclusive(store: impl Into<StoreSource>) -> Result<Node, NodeError> {
 
 async fn hosts(store: &MemoryStore) -> usize {
     let list = EntityId::new("akt.hosts", Vec::new());
-    let records = store.indexed().unwrap().scan(&list, b"h", b"i", 100);
+    let records = store.scan(&list, b"h", b"i", 100);
     records.await.unwrap().len()
 }
 
@@ -106,9 +105,6 @@ async fn exclusive_store_refuses_only_the_same_kinds() {
     pass(60).await;
     assert_eq!(hosts(&store).await, 2);
     assert_eq!(metric(&first, SHARED) + metric(&other_kinds, SHARED), 0);
-
-    let error = exclusive(Unindexed(store)).await.unwrap_err().to_string();
-    assert!(error.contains("IndexedStore"), "{error}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -220,14 +216,14 @@ async fn one_of_several_nodes_that_start_together_is_admitted() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn default_refuses_no_tool_no_other_kind_and_no_store_without_the_list() {
+async fn default_refuses_no_tool_and_no_other_kind() {
     let store = MemoryStore::new();
     let _running = list_host(store.clone()).start().await.unwrap();
     let began = Instant::now();
     list_host(store.clone()).check_schema().await.unwrap();
     let other_kind = builder(store.clone()).grain::<Strict>();
-    let unindexed = list_host(Unindexed(MemoryStore::new()));
-    for node in [builder(store.clone()), other_kind, unindexed] {
+
+    for node in [builder(store.clone()), other_kind] {
         node.start().await.unwrap();
     }
     assert!(began.elapsed() < secs(1));

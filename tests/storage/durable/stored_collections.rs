@@ -74,7 +74,6 @@ fn stored_meter(node: &Node) -> StoredEntity {
 }
 
 async fn records(store: &dyn Store, owner: EntityId, first: u8) -> Vec<Record> {
-    let store = store.indexed().unwrap();
     store
         .scan(&owner, &[first], &[first + 1], 9999)
         .await
@@ -157,7 +156,7 @@ async fn expiry_deletes_the_entries_and_then_the_row() {
     meter(&node).add(1, 3).await.unwrap();
     pass(90).await;
     assert!(entries(&store).await.is_empty());
-    let rows = store.inspectable().unwrap().list("Meter", &[], 1).await;
+    let rows = store.list("Meter", &[], 1).await;
     assert!(rows.unwrap().is_empty());
 }
 

@@ -8,7 +8,6 @@ use akt::node::NodeBuilder;
 use akt::persistence::store::{EntityId, Record, Write};
 use akt::testkit::sim::{SimClock, Simulation};
 
-use crate::durable::fakes::Unindexed;
 use crate::durable::fixtures::*;
 
 const RUNNING: usize = 4;
@@ -277,22 +276,20 @@ fn limits_hold_and_all_tasks_end() {
 
 #[tokio::test(start_paused = true)]
 async fn backlog_of_others_does_not_delay_a_first_task() {
-    let store = MemoryStore::new();
-    for node in [builder(store.backup()), builder(Unindexed(store))] {
-        let provider = Provider::default();
-        let node = provider.host(node).start().await.unwrap();
-        for tenant in 0..2 {
-            node.grain::<Outbox>(tenant)
-                .post(mail(tenant, 2 + tenant), 200, true)
-                .await
-                .unwrap();
-        }
-        pass(1).await;
-        let late = node.grain::<Outbox>(2);
-        late.post(mail(2, 0), 1, true).await.unwrap();
-        pass(2).await;
-        assert_eq!(late.attempts().await.unwrap(), [1]);
+    let node = builder(MemoryStore::new());
+    let provider = Provider::default();
+    let node = provider.host(node).start().await.unwrap();
+    for tenant in 0..2 {
+        node.grain::<Outbox>(tenant)
+            .post(mail(tenant, 2 + tenant), 200, true)
+            .await
+            .unwrap();
     }
+    pass(1).await;
+    let late = node.grain::<Outbox>(2);
+    late.post(mail(2, 0), 1, true).await.unwrap();
+    pass(2).await;
+    assert_eq!(late.attempts().await.unwrap(), [1]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -311,14 +308,7 @@ async fn waiting_tasks_cause_no_writes_and_survive_a_restart() {
                 .await
                 .unwrap();
         }
-        let rows = async || {
-            store
-                .inspectable()
-                .unwrap()
-                .list("Outbox", &[], 40)
-                .await
-                .unwrap()
-        };
+        let rows = async || store.list("Outbox", &[], 40).await.unwrap();
         let before = rows().await;
         pass(201).await;
         assert_eq!(rows().await, before);
@@ -428,12 +418,7 @@ fn host_without_the_type_makes_waiting_tasks_due() {
                 entity,
                 name: "".into(),
             };
-            let records = store
-                .inspectable()
-                .unwrap()
-                .scheduled(&first, 99)
-                .await
-                .unwrap();
+            let records = store.scheduled(&first, 99).await.unwrap();
             records
                 .iter()
                 .filter(|record| u128::from(record.due.unwrap()) > soon)

@@ -13,7 +13,6 @@ use akt::testkit::sim::Simulation;
 use akt_tests::support::{OnDrop, Warnings, eventually};
 use futures_util::TryStreamExt;
 
-use crate::durable::fakes::Unindexed;
 use crate::durable::fixtures::*;
 use crate::durable::postgres::database;
 
@@ -187,7 +186,7 @@ async fn result_follows_progress_on_each_store() {
     let folder = tempfile::tempdir().unwrap();
     let url = format!("sqlite:{}", folder.path().join("tasks.db").display());
     check_result(Host::on(url.as_str()).await).await;
-    check_result(Host::on(Unindexed(MemoryStore::new())).await).await;
+    check_result(Host::on(MemoryStore::new()).await).await;
 }
 
 #[tokio::test]

@@ -237,9 +237,9 @@ async fn expiry_completes_the_erasure_of_a_purged_grain_that_held_a_key() {
 }
 
 async fn first_purses_records(store: &MemoryStore) -> Vec<Record> {
-    let rows = store.inspectable().unwrap().list("Purse", &[], 1).await;
+    let rows = store.list("Purse", &[], 1).await;
     let purse = EntityId::new("Purse", rows.unwrap().remove(0).key);
-    let records = store.indexed().unwrap().scan(&purse, &[], &[u8::MAX], 9);
+    let records = store.scan(&purse, &[], &[u8::MAX], 9);
     records.await.unwrap()
 }
 

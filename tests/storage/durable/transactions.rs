@@ -7,7 +7,7 @@ use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{EntityId, Write};
 use akt::wire::KeyBytes;
 
-use crate::durable::fakes::Unindexed;
+use crate::durable::fakes::minimal;
 use crate::durable::fixtures::*;
 
 #[grain(key = u64, name = "Wallet", durable)]
@@ -320,7 +320,7 @@ async fn another_write_is_not_taken_for_the_commit() {
     // Like a repair, this writes at the row's current epoch.
     let key = KeyBytes::of(&1_u64).unwrap().as_slice().to_vec();
     let id = EntityId::new("Wallet", key);
-    let row = store.inspectable().unwrap().read(&id).await.unwrap();
+    let row = store.read(&id).await.unwrap();
     let row = row.unwrap();
     let repair = Write::new(id, row.epoch, row.sequence);
     store.commit(vec![repair]).await.unwrap();
@@ -531,12 +531,12 @@ async fn unsupported_calls_are_refused_without_effect() {
     assert_eq!(balances(&node).await, (10, 0));
     node.shutdown().await;
 
-    let source = StoreSource::from(Unindexed(store));
+    let source = StoreSource::from(minimal(store));
     let node = hosting(source).start().await.unwrap();
     let [a, b] = wallets(&node);
     unsupported(
         node.transaction((a.take(1), b.add(1))).await,
-        "commit_transactions",
+        "does not support transactions",
     );
     assert_eq!([a.get().await, b.get().await], [Ok(10), Ok(0)]);
 }

@@ -6,7 +6,9 @@ use akt::grain::{GrainKind, GrainSpec};
 use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
-use akt::persistence::store::{EntityId, IndexState, Snapshot, Write};
+use akt::persistence::store::{
+    EntityId, IndexState, InspectableStore, SecondaryIndexStore, Snapshot, Write,
+};
 use akt::wire::KeyBytes;
 use akt_tests::support::Warnings;
 
@@ -306,7 +308,7 @@ async fn backfill_needs_no_host_and_leaves_an_index_complete() {
     let builder = bare(store.clone()).projection(orders.projection("p"));
     wait_until_caught_up(&builder.start().await.unwrap()).await;
     assert_eq!(orders.take(), each_once(3));
-    let indexes = store.secondary_indexes().unwrap().indexes("Order").await;
+    let indexes = store.indexes("Order").await;
     assert_eq!(indexes.unwrap()[0].state, IndexState::Complete);
 }
 
@@ -368,7 +370,7 @@ async fn state_that_cannot_become_an_event_is_reported() {
     let path = "compat/backfills-1.bin";
     if std::env::var("AKT_GOLDEN").is_ok_and(|it| it == "write") && !std::fs::exists(path).unwrap()
     {
-        let row = store.inspectable().unwrap().read(&hosts()).await.unwrap();
+        let row = store.read(&hosts()).await.unwrap();
         std::fs::write(path, row.unwrap().snapshot.state.unwrap()).unwrap();
     }
 

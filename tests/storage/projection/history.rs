@@ -2,10 +2,6 @@
 
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
-use akt::persistence::store::{
-    self, Activation, Claimed, EntityId, Positions, ProjectionStore, ProjectionWrite, Record,
-    SaveOutcome, SliceRange, Statement, StoreFuture, StoredProjection, Value, Write, WriteOutcome,
-};
 
 use crate::projection::fixtures::*;
 use crate::projection::sql::postgres;
@@ -183,90 +179,4 @@ async fn deleted_events_are_detected_after_the_first_page_of_entities() {
     assert!(!is_refused(&projection).await);
     node.grain::<Account>("last".into()).close().await.unwrap();
     assert!(is_refused(&projection).await);
-}
-
-#[tokio::test(start_paused = true)]
-async fn deleted_events_are_detected_in_a_store_without_histories() {
-    let builder = builder(WithoutHistories(MemoryStore::new()));
-    check_keep_events(&builder.grain::<Meter>().start().await.unwrap()).await;
-}
-
-/// A store that implements only the required methods.
-pub struct WithoutHistories(pub MemoryStore);
-
-impl Store for WithoutHistories {
-    fn id(&self) -> u64 {
-        self.0.id()
-    }
-
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        self.0.activate(entities)
-    }
-
-    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        self.0.commit(writes)
-    }
-
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<store::Event>> {
-        self.0.events(entity, after, limit)
-    }
-
-    fn slice_events<'a>(
-        &'a self,
-        kind: &'a str,
-        ranges: &'a [SliceRange],
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<store::Event>> {
-        self.0.slice_events(kind, ranges, limit)
-    }
-
-    fn projections(&self) -> &dyn ProjectionStore {
-        self
-    }
-
-    fn due<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        now: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Record>> {
-        self.0.due(entity, now, limit)
-    }
-
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
-        self.0.claim(kind, now, until, limit)
-    }
-}
-
-impl ProjectionStore for WithoutHistories {
-    fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
-        self.0.heads(kind)
-    }
-
-    fn load<'a>(&'a self, name: Option<&'a str>) -> StoreFuture<'a, Vec<StoredProjection>> {
-        self.0.load(name)
-    }
-
-    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
-        self.0.save(write)
-    }
-
-    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
-        self.0.purge(kind, limit)
-    }
-
-    fn query(&self, statement: Statement) -> StoreFuture<'_, Vec<Vec<Value>>> {
-        self.0.query(statement)
-    }
 }

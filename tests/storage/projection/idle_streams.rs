@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use crate::projection::fixtures::*;
-use crate::projection::queries::Counting;
+use crate::projection::queries::counting;
 
 type Next = JoinHandle<Result<AccountEvent, StoreError>>;
 
@@ -45,7 +45,7 @@ async fn append_nearby(store: &MemoryStore, count: usize, size: usize, kept: u64
 async fn operations(streams: usize, kept: u64) -> u64 {
     let store = MemoryStore::new();
     let count = Arc::new(AtomicU64::new(0));
-    let counting = Counting(store.clone(), count.clone());
+    let counting = counting(store.clone(), count.clone());
     let node = builder(counting).start().await.unwrap();
     for key in neighbors().skip(1).take(streams) {
         deposit(&node, &key, [1]).await;

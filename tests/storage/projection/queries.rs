@@ -2,8 +2,8 @@
 
 use std::time::SystemTime;
 
-use akt::persistence::store::{self, *};
 use akt::stream::{Source, sink};
+use akt_tests::wrapper::{Observer, Wrapper};
 
 use crate::projection::fixtures::*;
 
@@ -127,70 +127,31 @@ async fn named_actors_are_keyed_by_path() {
 }
 
 /// Counts the operations that readers use.
-pub(super) struct Counting(pub(super) MemoryStore, pub(super) Arc<AtomicU64>);
-
-impl Counting {
-    fn counted(&self) -> &MemoryStore {
-        self.1.fetch_add(1, SeqCst);
-        &self.0
-    }
-}
-
-impl Store for Counting {
-    fn id(&self) -> u64 {
-        self.0.id()
-    }
-
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        self.0.activate(entities)
-    }
-
-    fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        self.0.commit(writes)
-    }
-
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<store::Event>> {
-        self.counted().events(entity, after, limit)
-    }
-
-    fn slice_events<'a>(
-        &'a self,
-        kind: &'a str,
-        ranges: &'a [SliceRange],
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<store::Event>> {
-        self.counted().slice_events(kind, ranges, limit)
-    }
-
-    fn projections(&self) -> &dyn ProjectionStore {
-        self.counted()
-    }
-
-    fn due<'a>(&'a self, id: &'a EntityId, now: u64, limit: usize) -> StoreFuture<'a, Vec<Record>> {
-        self.0.due(id, now, limit)
-    }
-
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
-        self.0.claim(kind, now, until, limit)
-    }
+pub(super) fn counting(store: MemoryStore, count: Arc<AtomicU64>) -> Wrapper {
+    let observe = move |operation| {
+        if matches!(
+            operation,
+            "event_page"
+                | "slice_events"
+                | "heads"
+                | "load_projection"
+                | "timeline"
+                | "save_on_timeline"
+                | "purge"
+                | "histories"
+                | "query"
+        ) {
+            count.fetch_add(1, SeqCst);
+        }
+    };
+    Wrapper::new(Arc::new(store), Observer(observe))
 }
 
 #[tokio::test(start_paused = true)]
 async fn idle_readers_share_one_poll() {
     let seen = Seen::default();
     let count = Arc::new(AtomicU64::new(0));
-    let store = Counting(MemoryStore::new(), count.clone());
+    let store = counting(MemoryStore::new(), count.clone());
     let (node, _) = start(store, seen.projection()).await;
     for key in 0..1000 {
         let events = accounts().entity_live(node.system(), &key.to_string(), 0);

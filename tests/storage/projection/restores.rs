@@ -1,11 +1,12 @@
 //! A store that goes back in time while a batch is running.
 
 use akt::persistence::StoreSource;
+use akt::persistence::store::StoreFuture;
 use akt_tests::support::Warnings;
+use akt_tests::wrapper::{Hooks, Wrapper};
 use tokio::sync::Notify;
 
 use crate::projection::fixtures::*;
-use crate::projection::history::WithoutHistories;
 
 const LOST: u64 = 2;
 
@@ -18,7 +19,15 @@ async fn event_at_a_lost_position_is_handled() {
 
 #[tokio::test(start_paused = true)]
 async fn event_at_a_lost_position_is_handled_without_timelines() {
-    check_lost_position(|store| WithoutHistories(store).into()).await;
+    check_lost_position(|store| Wrapper::new(Arc::new(store), NoTimeline).into()).await;
+}
+
+struct NoTimeline;
+
+impl Hooks for NoTimeline {
+    fn timeline<'a>(&'a self, _: &'a dyn Store) -> StoreFuture<'a, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
 }
 
 async fn check_lost_position(source: fn(MemoryStore) -> StoreSource) {

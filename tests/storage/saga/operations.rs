@@ -1,5 +1,6 @@
 //! Suspended sagas, and what an operator can do with them.
 
+use akt::persistence::store::IndexedStore;
 use akt::telemetry::Metrics;
 
 use crate::saga::fixtures::*;
@@ -29,10 +30,14 @@ async fn list_of_suspended_sagas_keeps_no_row_of_a_resumed_one() {
     let (node, saga) = world.run(STUCK).await;
     let rows = async |kind, prefix: u8| {
         let owner = akt::persistence::store::EntityId::new(kind, <Script as Saga>::NAME);
-        let store = world.store.indexed().unwrap();
         let after = [prefix];
         let before = [prefix + 1];
-        store.scan(&owner, &after, &before, 10).await.unwrap().len()
+        world
+            .store
+            .scan(&owner, &after, &before, 10)
+            .await
+            .unwrap()
+            .len()
     };
     assert_suspended(&saga, "failed 3 times").await;
     // The cleanup that this starts must spare the new entry.

@@ -1,6 +1,6 @@
 //! Calls that are committed together with the saga's progress.
 
-use akt::persistence::store::EntityId;
+use akt::persistence::store::{EntityId, IndexedStore};
 use akt::wire::KeyBytes;
 
 use crate::saga::commits::{COMMIT, sequential_commits};
@@ -77,13 +77,7 @@ async fn calls_take_effect_once_whichever_commit_fails() {
 async fn response_of_a_superseded_grain_is_not_recorded() {
     let world = World::default();
     let node = during_call(&world, 0).await;
-    world
-        .store
-        .indexed()
-        .unwrap()
-        .load(vec![account(1)])
-        .await
-        .unwrap();
+    world.store.load(vec![account(1)]).await.unwrap();
     pass(1).await;
     assert_eq!(balance(&node, 2).await, 10);
     assert_deposited_once(&node).await;
@@ -95,13 +89,7 @@ async fn superseded_saga_does_not_fail_the_grain() {
     let node = during_call(&world, 0).await;
     let key = KeyBytes::of(&"a".to_owned()).unwrap();
     let saga = EntityId::new("Script", key.as_slice().to_vec());
-    world
-        .store
-        .indexed()
-        .unwrap()
-        .load(vec![saga])
-        .await
-        .unwrap();
+    world.store.load(vec![saga]).await.unwrap();
     assert_eq!(balance(&node, 1).await, 11);
     assert_deposited_once(&node).await;
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use akt::saga::SagaFilter;
 use futures_util::TryStreamExt;
 
-use crate::durable::fakes::Unindexed;
+use crate::durable::fakes::minimal;
 use crate::saga::fixtures::*;
 
 /// Declares a release of the kind `Job`. Only the saga `open` keeps running.
@@ -92,7 +92,7 @@ async fn index_adds_no_commit() {
 
 #[tokio::test(start_paused = true)]
 async fn saga_runs_on_a_store_without_indexes() {
-    let node = builder(Unindexed(MemoryStore::new())).saga::<Indexed>();
+    let node = builder(minimal(MemoryStore::new())).saga::<Indexed>();
     let node = node.start().await.unwrap();
     let saga = node.saga::<Indexed>("done");
     saga.start(Indexed).await.unwrap();

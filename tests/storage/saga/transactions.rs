@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use akt::grain::CallError;
+use akt::persistence::store::InspectableStore;
 use akt_tests::support::Warnings;
 
 use crate::saga::fixtures::*;
@@ -194,10 +195,9 @@ async fn transaction_of_an_abandoned_saga_is_not_committed_or_retried() {
     assert_eq!(balances(&node).await, (10, 0));
 
     // Each refused commit would make the accounts load again.
-    let store = world.store.inspectable().unwrap();
-    let rows = store.list("Account", &[], 2).await.unwrap();
+    let rows = world.store.list("Account", &[], 2).await.unwrap();
     pass(20).await;
-    assert_eq!(store.list("Account", &[], 2).await, Ok(rows));
+    assert_eq!(world.store.list("Account", &[], 2).await, Ok(rows));
     assert_eq!(records(&node).await, 0);
 }
 

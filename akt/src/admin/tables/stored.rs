@@ -19,8 +19,6 @@ use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CA
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::grain::durable::{clock, hosts};
-use crate::persistence::StoreErrorKind;
-use crate::persistence::data::DataError;
 use crate::persistence::journal::{Journal, unix_millis};
 use crate::projection::{self, Projections};
 use crate::telemetry::backlog::{self, Backlog};
@@ -111,10 +109,6 @@ pub(super) const ATTENTION: Table = Table {
 async fn backlogs(state: &State) -> ApiResult<Arc<[Backlog]>> {
     match time::within(ADMIN_BACKLOG_TIMEOUT, backlog::current(&state.system)).await {
         Some(Ok(backlogs)) => Ok(backlogs),
-        // A custom store need not be able to list its records.
-        Some(Err(DataError::Store(error))) if error.kind() == StoreErrorKind::Config => {
-            Ok(Arc::default())
-        }
         Some(Err(error)) => Err(ApiError::unavailable(error)),
         None => Err(ApiError::unavailable("the store did not respond in time")),
     }

@@ -42,10 +42,6 @@ pub(crate) const IDEMPOTENCY_SWEEP_DELAY: Duration = Duration::from_mins(5);
 /// The number of idempotency keys that a new entity can handle without asking the store for them.
 pub(crate) const IDEMPOTENCY_HASHES: usize = 1024;
 
-/// Maximum number of idempotency keys per entity in a store that cannot look them up, unless the
-/// entity's window is larger.
-pub(crate) const IDEMPOTENCY_UNINDEXED_KEYS: u64 = 65_536;
-
 /// How long a reminder or durable send that returned an error is kept.
 pub(crate) const FAILED_CALL_RETENTION: Duration = Duration::from_hours(7 * 24);
 

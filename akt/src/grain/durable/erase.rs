@@ -40,7 +40,7 @@ impl Grains {
             unlisted = stored.end_keep_alive().await;
             match Box::pin(stored.prepare_erasure()).await {
                 Ok(()) => {}
-                // A key or a store that does not allow this must not prevent the erasure.
+                // A key that this node cannot read must not prevent the erasure.
                 Err(DataError::Store(error)) if error.kind() == StoreErrorKind::Config => {}
                 Err(DataError::Store(error)) => return Err(AskFault::Store(error)),
                 Err(error) => return Err(AskFault::Store(unavailable(error))),

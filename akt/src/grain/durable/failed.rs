@@ -12,7 +12,7 @@ impl Grains {
     /// `Err` at or after `since`, oldest first. They are kept for seven days. No grain is activated.
     ///
     /// # Errors
-    /// Fails if the store does, or if it is no [`IndexedStore`](crate::persistence::store::IndexedStore).
+    /// Fails if the store does.
     pub async fn failed_calls<G: Grain + Durable>(
         &self,
         since: SystemTime,

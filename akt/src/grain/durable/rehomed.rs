@@ -47,9 +47,7 @@ pub(super) async fn check_start(
     let system = cluster.system();
     let journal = Journal::of(system);
     let store = &*journal.connect().await?.store;
-    if store.inspectable().is_none() {
-        return Ok(recorded);
-    }
+
     let programs = Programs::load(store, Category::Kinds).await?;
     let deadline = time::later(time::now(), READ_TIME);
 

@@ -81,9 +81,8 @@ impl SchemaCheck {
 
 async fn check_once(system: &ActorSystem, kinds: &[StoredKind]) -> Result<(), StoreError> {
     let check = SchemaCheck::of(system);
-    let journal = Journal::of(system);
-    let store = &*journal.connect().await?.store;
-    if store.inspectable().is_some() && !check.has_passed.load(Ordering::Acquire) {
+    Journal::of(system).connect().await?;
+    if !check.has_passed.load(Ordering::Acquire) {
         let deadline = time::later(time::now(), READ_TIME);
         check
             .run(system, kinds, Extent::Changes { deadline })
@@ -97,7 +96,7 @@ async fn record_once(system: &ActorSystem, kinds: &[StoredKind]) -> Result<(), S
     let check = SchemaCheck::of(system);
     let journal = Journal::of(system);
     let store = &*journal.connect().await?.store;
-    if store.inspectable().is_some() && !check.is_recorded.load(Ordering::Acquire) {
+    if !check.is_recorded.load(Ordering::Acquire) {
         let program = check.program(system, kinds);
         Box::pin(schema::save(store, &program, kinds)).await?;
         check.is_recorded.store(true, Ordering::Release);
@@ -159,9 +158,6 @@ impl GrainsBuilder {
             return Ok(());
         }
         let attempt = Box::pin(async {
-            for kind in &kinds {
-                kind.check_entry_store().await?;
-            }
             let homes = super::rehomed::check_start(&self.cluster, &self.homes, &kinds).await?;
             *SchemaCheck::of(system).homes.lock() = homes;
             check_once(system, &kinds).await?;

@@ -101,7 +101,7 @@ impl<'a> Build<'a> {
             return self.save().await;
         }
         let index = self.index;
-        let store = index.kind.index_store().await?;
+        let store = index.kind.store().await?;
         let finish = store.finish_build(index.id.clone(), self.stored.build, self.stored.cursor);
         if !bounded(finish).await? {
             return Ok(Step::Advanced);
@@ -226,7 +226,7 @@ impl<'a> Build<'a> {
         values: Vec<FillValue>,
         cursor: Bytes,
     ) -> Result<Option<Vec<FillOutcome>>, StoreError> {
-        let store = self.index.kind.index_store().await?;
+        let store = self.index.kind.store().await?;
         let fill = IndexFill {
             index: self.index.id.clone(),
             build: self.stored.build,

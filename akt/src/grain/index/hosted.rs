@@ -70,13 +70,13 @@ impl HostedIndex {
     }
 
     pub(super) async fn stored(&self) -> Result<Option<StoredIndex>, StoreError> {
-        let store = self.kind.index_store().await?;
+        let store = self.kind.store().await?;
         let all = bounded(store.indexes(&self.id.kind)).await?;
         Ok(all.into_iter().find(|index| index.name == self.id.name))
     }
 
     pub(super) async fn begin_build(&self) -> Result<(), StoreError> {
-        let store = self.kind.index_store().await?;
+        let store = self.kind.store().await?;
         // A store's numbers fit an `i64`.
         let build = self.system.random() >> 1;
         bounded(store.begin_build(self.id.clone(), build)).await
@@ -118,7 +118,7 @@ impl HostedIndex {
             return Ok(());
         };
         if self.kind.rows(&[]).await?.items.is_empty() {
-            let store = self.kind.index_store().await?;
+            let store = self.kind.store().await?;
             bounded(store.finish_build(self.id.clone(), stored.build, stored.cursor)).await?;
         }
         Ok(())
@@ -154,7 +154,7 @@ impl HostedIndex {
         limit: usize,
     ) -> Result<Reply, StoreError> {
         bounded(self.verified()).await?;
-        let store = self.kind.index_store().await?;
+        let store = self.kind.store().await?;
         let scan = selection.into_scan(self.id.clone(), limit);
         let completed = self.completed.notified();
         let mut found = bounded(store.scan_index(scan.clone())).await?;

@@ -308,14 +308,16 @@ fn is_unused(coordinator: &Coordinator, index: &IndexId) -> bool {
 async fn drop_unused(service: &Service) -> Result<(), StoreError> {
     let coordinator = service.coordinator();
     let journal = Journal::of(coordinator.cluster.system());
-    let Some(store) = journal.connect().await?.store.secondary_indexes() else {
-        return Ok(());
-    };
+    let store = &*journal.connect().await?.store;
     for (kind, host) in &service.hosts {
         if !host.is_durable() || coordinator.announcers(*kind).first() != Some(&coordinator.me) {
             continue;
         }
-        for stored in bounded(store.indexes(host.name())).await? {
+        let indexes = match bounded(store.indexes(host.name())).await {
+            Err(error) if error.unsupported_feature().is_some() => return Ok(()),
+            indexes => indexes?,
+        };
+        for stored in indexes {
             let index = IndexId::new(host.name(), stored.name);
             while is_unused(coordinator, &index) {
                 if bounded(store.drop_index(index.clone(), DROP_PAGE)).await? {

@@ -123,10 +123,7 @@ impl Runner {
     pub(in crate::grain) fn policy(&self, owner: &str, kind: &str) -> Option<Policy> {
         let kind = self.registry.kind(owner, kind)?;
         let mut policy = kind.spec.policy;
-        if kind.hosts(self.service.coordinator()).is_complete
-            && !self.is_stopping()
-            && Journal::of(self.system()).is_inspectable()
-        {
+        if kind.hosts(self.service.coordinator()).is_complete && !self.is_stopping() {
             policy.waiting_check = TASK_SCANNED_CHECK_INTERVAL;
         }
         Some(policy)

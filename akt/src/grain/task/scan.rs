@@ -17,7 +17,7 @@ use crate::base::limits::{
 };
 use crate::base::time;
 use crate::persistence::data::dropped::Activations;
-use crate::persistence::journal::{Journal, bounded, inspectable, millis, unix_millis};
+use crate::persistence::journal::{Journal, bounded, millis, unix_millis};
 use crate::persistence::store::{EntityId, Record, RecordId};
 use crate::persistence::task::{Action, StoredTask, name_in};
 
@@ -42,8 +42,6 @@ pub(super) async fn run(runner: Runner, first: Arc<Kind>) {
         let result = scan(&runner, &journal, first.spec.owner).await;
         let duration = time::now() - began;
         let pause = match result {
-            // The records of such a store are due periodically instead.
-            Err(_) if journal.is_open() && !journal.is_inspectable() => return,
             Err(error) => {
                 if !error.is_transient() {
                     tracing::error!(kind = first.spec.owner, %error, "failed to read the waiting tasks");
@@ -90,7 +88,7 @@ async fn scan(runner: &Runner, journal: &Journal, owner: &str) -> Result<usize, 
     {
         return Ok(0);
     }
-    let store = inspectable(&*journal.connect().await?.store)?;
+    let store = &*journal.connect().await?.store;
     let mut after = RecordId {
         entity: EntityId::new(owner, Bytes::new()),
         name: Bytes::new(),

@@ -75,7 +75,7 @@ impl ActorSystem {
 /// - The first grain is on another node, a handler returns `Err`, or the key repeats an uncommitted one.
 /// - The handler only reads, or changes reminders, timers, pipes, requests, children, the behavior state or the
 ///   stash.
-/// - It has an `#[on(call)]` hook, a priority, fair or drop-oldest mailbox, or a store without `IndexedStore`.
+/// - It has an `#[on(call)]` hook, or a priority, fair or drop-oldest mailbox.
 ///
 /// A grain that cannot learn the outcome reloads, and drops its held tells with a warning, but no durable sends. If
 /// locking takes 20 ms, the remaining grains are activated at once, and authorization sees their calls twice.

@@ -71,7 +71,7 @@ impl<'a> Record<'a> {
                 match search.finish() {
                     Some(field) => Err(DecodeError::Version {
                         type_name: std::any::type_name::<M>(),
-                        reason: format!("it sets the unknown field `{field}`").into(),
+                        reason: NamedError::new(format!("it sets the unknown field `{field}`")),
                     }),
                     None => Ok(message),
                 }

@@ -153,7 +153,7 @@ impl StoredKind {
         &self,
         after: &RecordId,
     ) -> Result<Page<(Bytes, WaitingCall), RecordId>, DataError> {
-        let records = read(self.inspectable().await?.scheduled(after, STORE_PAGE)).await?;
+        let records = read(self.store().await?.scheduled(after, STORE_PAGE)).await?;
         let last = records.last().filter(|_| records.len() >= STORE_PAGE);
         let calls = records.iter().filter(|record| !is_erased(record));
         let calls = calls.map(|record| (record.entity.key.clone(), self.waiting_call(record)));
@@ -175,7 +175,7 @@ impl StoredEntity {
         paged(Bytes::from(vec![first]), move |after: Bytes| {
             let Self { kind, id } = entity.clone();
             async move {
-                let store = kind.indexed().await?;
+                let store = kind.store().await?;
                 let items = read(store.scan(&id, &after, &[last + 1], STORE_PAGE)).await?;
                 let last = items.last().filter(|_| items.len() >= STORE_PAGE);
                 let next = last.map(|last| last.name.clone());

@@ -23,18 +23,15 @@ pub(super) const RETIRED_UNTIL: &[u8] = b"\0retired";
 impl StoredEntity {
     /// Returns the records that a purge deletes. Names that start with a zero byte belong to akt, which
     /// needs them as it does the row.
-    async fn purged_records(&self) -> Result<DataStream<Record>, StoreError> {
-        if self.kind.store().await?.entries().is_none() {
-            return Ok(self.records(1, ENTRY_PREFIX));
-        }
+    fn purged_records(&self) -> DataStream<Record> {
         // Unlike a scan, this limits the size of the page that reaches the entries.
-        Ok(self.records_in(RecordRange {
+        self.records_in(RecordRange {
             entity: self.id.clone(),
             start: Bytes::from_static(&[1]),
             end: Bytes::from_static(&[ENTRY_PREFIX + 1]),
             is_reversed: false,
             limit: PageLimit::DEFAULT,
-        }))
+        })
     }
 
     fn records_in(&self, range: RecordRange) -> DataStream<Record> {
@@ -42,7 +39,7 @@ impl StoredEntity {
         paged(range, move |range: RecordRange| {
             let kind = kind.clone();
             async move {
-                let store = generations::entry_store(kind.store().await?)?;
+                let store = kind.store().await?;
                 let page = read(store.range(range.clone())).await?;
                 Ok(Page {
                     next: range.after(&page),
@@ -67,7 +64,7 @@ impl StoredEntity {
 
     pub(super) async fn with_purge(&self, write: Write) -> Result<Write, DataError> {
         let mut write = self.with_deletion(write);
-        let mut records = self.purged_records().await?.take(PURGE_RECORDS);
+        let mut records = self.purged_records().take(PURGE_RECORDS);
         let mut retired = Vec::new();
         let mut has_entries = false;
         while let Some(record) = records.try_next().await? {
@@ -158,13 +155,7 @@ impl StoredEntity {
 
     /// Returns `true` if `other` was erased, and has stored nothing since.
     async fn is_erased(&self, other: &EntityId) -> Result<bool, StoreError> {
-        let rows = read(
-            self.kind
-                .inspectable()
-                .await?
-                .list(&other.kind, &other.key, 1),
-        )
-        .await?;
+        let rows = read(self.kind.store().await?.list(&other.kind, &other.key, 1)).await?;
         Ok(rows
             .iter()
             .any(|row| row.key == other.key && row.epoch >= ERASED_EPOCH && is_empty(row)))

@@ -16,7 +16,7 @@ use crate::base::limits::{DROPPED_FIELDS_ATTEMPTS, DROPPED_FIELDS_PAUSE_FACTOR};
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::collections::{mark_if_in_use, prefixes_in};
-use crate::persistence::generations::{deletion_task, entry_store};
+use crate::persistence::generations::deletion_task;
 use crate::persistence::index::maintains_optional;
 use crate::persistence::store::{
     Activation, ENTRY_PREFIX, EntityId, IndexChange, Record, RecordRange, Snapshot, Write,
@@ -265,7 +265,7 @@ impl StoredEntity {
     ) -> Result<DroppedPage, StoreError> {
         let mut range = RecordRange::with_prefix(self.id.clone(), &[ENTRY_PREFIX]);
         range.start = range.start.max(from.clone());
-        let page = read(entry_store(self.kind.store().await?)?.range(range.clone())).await?;
+        let page = read(self.kind.store().await?.range(range.clone())).await?;
         let mut erased = DroppedPage {
             next: range.after(&page).map(|rest| rest.start),
             ..DroppedPage::default()

@@ -10,7 +10,6 @@ use super::collections::{StoredCollection, encoded_key};
 use super::json::to_json;
 use super::{DataError, DataStream, Page, StoredEntity, paged, read};
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::generations::entry_store;
 use crate::persistence::store::{Record, RecordRange};
 use crate::wire::json::Converter;
 
@@ -85,7 +84,7 @@ impl StoredEntity {
         if !query.after.is_empty() {
             range.skip_through(&[&**prefix, &*query.after].concat());
         }
-        let store = entry_store(self.kind.store().await?)?;
+        let store = self.kind.store().await?;
         let page = read(store.range(range)).await?;
         let last = page.records.last().filter(|_| page.is_cut);
         let next = last.map(|last| Bytes::copy_from_slice(encoded_key(last)));

@@ -87,13 +87,6 @@ impl StoredKind {
                 Ok(true) => continue,
                 Ok(false) => {}
                 Err(DataError::Store(error)) if error.is_transient() => {}
-                // The program has not asked for sweeps, so its store need not support them.
-                Err(_)
-                    if self.types.expiry().only_removes_rows
-                        && !(self.journal.is_indexed() && self.journal.is_inspectable()) =>
-                {
-                    return;
-                }
                 Err(error) => {
                     tracing::warn!(kind = self.types.name(), error = %Sanitized(&error), "failed to expire entities");
                 }
@@ -173,7 +166,7 @@ impl StoredKind {
             name: RETIRED_UNTIL.into(),
         });
         let markers = markers.collect();
-        let records = self.indexed().await?;
+        let records = self.store().await?;
         let mut markers = read(records.find(markers)).await?;
         // A marker reads as empty if an erasure destroyed its key, and was then interrupted or undone
         // by a restore. It would never expire.
@@ -186,12 +179,7 @@ impl StoredKind {
         if !markers.is_empty() {
             bounded(records.remove(markers)).await?;
         }
-        bounded(
-            self.inspectable()
-                .await?
-                .remove_rows(self.types.name(), rows),
-        )
-        .await?;
+        bounded(self.store().await?.remove_rows(self.types.name(), rows)).await?;
         // The next write of a grain that is still active would conflict.
         let stop = |entity: StoredEntity| async move {
             if !entity.row().await.is_ok_and(|row| row.epoch > 0) {
@@ -220,7 +208,7 @@ impl StoredKind {
             name: note_name(&row.key),
         });
         let ids = ids.collect();
-        let notes = read(self.indexed().await?.find(ids)).await?;
+        let notes = read(self.store().await?.find(ids)).await?;
         let notes = notes.into_iter().map(|note| (note.name, note.data));
         let notes: BTreeMap<_, _> = notes.collect();
         let is_written = |row: &&ListedEntity| {
@@ -289,7 +277,7 @@ impl StoredKind {
             .into_iter()
             .map(|key| Unchanged::id(self.entity(key).id))
             .collect();
-        let found = read(self.indexed().await?.find(ids)).await?;
+        let found = read(self.store().await?.find(ids)).await?;
         let decode = |record: Record| Some((record.entity.key, Unchanged::decode(&record.data)?));
         Ok(found.into_iter().filter_map(decode).collect())
     }

@@ -128,7 +128,7 @@ impl<'a> IndexComparison<'a> {
         let Some(value) = loaded.value.clone() else {
             return Ok(None);
         };
-        let store = self.kind.index_store().await?;
+        let store = self.kind.store().await?;
         let Some(is_listed) = has_entry(store, self.id.clone(), key, value).await? else {
             return Ok(Some(Verdict::Incomplete));
         };
@@ -148,12 +148,12 @@ impl<'a> IndexComparison<'a> {
             limit,
         );
         scan.after = after;
-        let mut store = self.kind.index_store().await?;
+        let mut store = self.kind.store().await?;
         let result = read(store.scan_index(scan.clone())).await;
         let found = match result {
             // An encrypted store has no ranges, but the hashes in its inner store serve as well.
             Err(error) if error.kind() == StoreErrorKind::Config => {
-                store = self.kind.unencrypted_index_store().await?;
+                store = self.kind.unencrypted_store().await?;
                 scan.index = IndexId::new(&*self.id.kind, hashed_name(&self.id.name));
                 read(store.scan_index(scan.clone())).await?
             }

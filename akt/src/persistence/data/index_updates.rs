@@ -55,7 +55,7 @@ impl StoredEntity {
     ) -> Result<Option<IndexChange>, DataError> {
         let id = IndexId::new(&*self.id.kind, index.stored_name());
         let scan = IndexScan::new(id.clone(), ValueRange::Equal(value.clone()), 1);
-        let store = self.kind.index_store().await?;
+        let store = self.kind.store().await?;
         let found = bounded(store.scan_index(scan))
             .await
             .map_err(StoreError::unwritten)?;

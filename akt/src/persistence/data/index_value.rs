@@ -3,21 +3,15 @@
 use super::load::Replica;
 use super::{DataError, StoredEntity, StoredKind};
 use crate::persistence::StoreError;
-use crate::persistence::index::{IndexSpec, index_store};
-use crate::persistence::store::{Activation, FillValue, SecondaryIndexStore};
+use crate::persistence::index::IndexSpec;
+use crate::persistence::store::{Activation, FillValue, Store};
 
 const UNSTABLE: &str = "its value differs between loads, as with a random or clock-based default; \
                         write the grain to store the value";
 
 impl StoredKind {
-    pub(crate) async fn index_store(&self) -> Result<&dyn SecondaryIndexStore, StoreError> {
-        index_store(self.store().await?)
-    }
-
-    pub(crate) async fn unencrypted_index_store(
-        &self,
-    ) -> Result<&dyn SecondaryIndexStore, StoreError> {
-        index_store(&*self.journal.connect().await?.unencrypted)
+    pub(crate) async fn unencrypted_store(&self) -> Result<&dyn Store, StoreError> {
+        Ok(&*self.journal.connect().await?.unencrypted)
     }
 
     /// Returns how often this node has seen the store go back in time.

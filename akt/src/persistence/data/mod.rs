@@ -47,9 +47,9 @@ pub use self::json::{EventView, StateView};
 pub use self::load::{Problem, Version};
 pub use self::repair::Repaired;
 pub use self::schema::UnregisteredKind;
-use super::journal::{Journal, bounded, indexed, inspectable, unavailable, unix_millis};
+use super::journal::{Journal, bounded, unavailable, unix_millis};
 pub use super::store::KindUsage;
-use super::store::{Activation, EntityId, IndexedStore, InspectableStore, ListedEntity, Record};
+use super::store::{Activation, EntityId, ListedEntity, Record};
 use super::{DurableOptions, Store, StoreError};
 use crate::actor::durable::methods::MethodTable;
 use crate::actor::{StoredSchema, StoredState};
@@ -64,7 +64,7 @@ use crate::wire::KeyError;
 #[derive(Debug, Clone, thiserror::Error)]
 #[non_exhaustive]
 pub enum DataError {
-    /// The store failed, or it lacks the operations of an [`InspectableStore`].
+    /// The store failed.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The key is too long, or is no key of the kind.
@@ -167,7 +167,7 @@ where
 /// Returns the totals of all kinds, except those that akt uses for its own bookkeeping.
 pub(crate) async fn usage(system: &ActorSystem) -> Result<Vec<KindUsage>, DataError> {
     let journal = Journal::of(system);
-    let store = inspectable(&*journal.connect().await?.store)?;
+    let store = &*journal.connect().await?.store;
     let usage = time::within(STORE_USAGE_TIMEOUT, store.usage()).await;
     let usage = usage.ok_or_else(|| unavailable("timed out counting the store's rows"))?;
     let mut kinds = usage.map_err(StoreError::unwritten)?;
@@ -216,7 +216,7 @@ impl StoredKind {
 
     /// Returns the next rows, including those of deleted entities.
     pub(crate) async fn rows(&self, from: &[u8]) -> Result<Page<ListedEntity, Bytes>, StoreError> {
-        let store = self.inspectable().await?;
+        let store = self.store().await?;
         let items = read(store.list(self.types.name(), from, STORE_PAGE)).await?;
         let last = items.last().filter(|_| items.len() >= STORE_PAGE);
         // Appending a zero gives the smallest key after it.
@@ -224,16 +224,8 @@ impl StoredKind {
         Ok(Page { items, next })
     }
 
-    async fn store(&self) -> Result<&dyn Store, StoreError> {
+    pub(crate) async fn store(&self) -> Result<&dyn Store, StoreError> {
         Ok(&*self.journal.connect().await?.store)
-    }
-
-    async fn inspectable(&self) -> Result<&dyn InspectableStore, StoreError> {
-        inspectable(self.store().await?)
-    }
-
-    async fn indexed(&self) -> Result<&dyn IndexedStore, StoreError> {
-        indexed(self.store().await?)
     }
 
     fn now(&self) -> u64 {
@@ -272,7 +264,7 @@ impl StoredEntity {
     /// # Errors
     /// Fails if the store does.
     pub async fn exists(&self) -> Result<bool, DataError> {
-        let store = self.kind.inspectable().await?;
+        let store = self.kind.store().await?;
         let rows = read(store.list(&self.id.kind, &self.id.key, 1)).await?;
         Ok(rows
             .iter()
@@ -310,7 +302,7 @@ impl StoredEntity {
 
     /// Reads the entity's row. Its epoch is 0 if there is none.
     async fn row(&self) -> Result<Activation, StoreError> {
-        let store = self.kind.inspectable().await?;
+        let store = self.kind.store().await?;
         Ok(read(store.read(&self.id)).await?.unwrap_or_default())
     }
 }

@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 
 use super::indexed::decrypt_with;
 use super::store::{EPOCH_BITS, Encrypted, key_of};
-use crate::persistence::generations::entry_store;
 use crate::persistence::store::{EntryStore, RangeRemoval, RecordPage, RecordRange, StoreFuture};
 
 impl EntryStore for Encrypted {
     fn range(&self, range: RecordRange) -> StoreFuture<'_, RecordPage> {
         Box::pin(async move {
             let entity = range.entity.clone();
-            let mut page = entry_store(&*self.inner)?.range(range).await?;
+            let mut page = self.inner.range(range).await?;
             // The key is read second, so the epoch shows any erasure that has affected the page.
             let owners = BTreeSet::from([entity.clone()]);
             let keys = self.encryption.load(&owners).await?;
@@ -26,6 +25,6 @@ impl EntryStore for Encrypted {
     }
 
     fn remove_ranges(&self, ranges: Vec<RangeRemoval>) -> StoreFuture<'_, ()> {
-        Box::pin(async move { entry_store(&*self.inner)?.remove_ranges(ranges).await })
+        self.inner.remove_ranges(ranges)
     }
 }

@@ -7,7 +7,6 @@ use bytes::Bytes;
 use super::cipher::Place;
 use super::keyring::Keys;
 use super::store::{Encrypted, MISSING_KEY, Reader, generation_of, key_of, or_reason};
-use crate::persistence::journal::indexed;
 use crate::persistence::store::{
     DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, Store, StoreFuture,
 };
@@ -45,7 +44,7 @@ impl IndexedStore for Encrypted {
             self.require_keys(&entities).await?;
             // The keys are read second, so they are at least as new as the data. An unknown entity
             // gets no key either.
-            let mut found = indexed(&*self.inner)?.load(entities.clone()).await?;
+            let mut found = self.inner.load(entities.clone()).await?;
             let pairs = entities.iter().zip(&found);
             let existing = pairs
                 .filter_map(|(entity, loaded)| Some((entity, &loaded.as_ref()?.activation)))
@@ -79,7 +78,7 @@ impl IndexedStore for Encrypted {
 
     fn find(&self, records: Vec<RecordId>) -> StoreFuture<'_, Vec<Record>> {
         Box::pin(async move {
-            let found = indexed(&*self.inner)?.find(records).await?;
+            let found = self.inner.find(records).await?;
             self.decrypt_records(found).await
         })
     }
@@ -92,22 +91,21 @@ impl IndexedStore for Encrypted {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>> {
         Box::pin(async move {
-            let inner = indexed(&*self.inner)?;
-            let found = inner.scan(entity, after, before, limit).await?;
+            let found = self.inner.scan(entity, after, before, limit).await?;
             self.decrypt_records(found).await
         })
     }
 
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         Box::pin(async move {
-            let found = indexed(&*self.inner)?.due_in_order(queries, limit).await?;
+            let found = self.inner.due_in_order(queries, limit).await?;
             self.decrypt_records(found).await
         })
     }
 
     fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
         Box::pin(async move {
-            let mut pages = indexed(&*self.inner)?.due_pages(queries, limit).await?;
+            let mut pages = self.inner.due_pages(queries, limit).await?;
             // All pages share one read of the key store.
             let sealed: Vec<_> = pages.iter().flat_map(|page| page.records.clone()).collect();
             let plain = self.decrypt_records(sealed).await?;
@@ -125,17 +123,16 @@ impl IndexedStore for Encrypted {
     fn remove(&self, records: Vec<Record>) -> StoreFuture<'_, ()> {
         Box::pin(async move {
             // The inner store compares ciphertexts, and encrypting again would give other ones.
-            let inner = indexed(&*self.inner)?;
             let mut expected: HashMap<RecordId, Bytes> = records
                 .into_iter()
                 .map(|record| (record.id(), record.data))
                 .collect();
-            let sealed = inner.find(expected.keys().cloned().collect()).await?;
+            let sealed = self.inner.find(expected.keys().cloned().collect()).await?;
             let plain = self.decrypt_records(sealed.clone()).await?;
             let unchanged = sealed.into_iter().zip(plain).filter_map(|(sealed, plain)| {
                 (expected.remove(&plain.id()) == Some(plain.data)).then_some(sealed)
             });
-            inner.remove(unchanged.collect()).await
+            self.inner.remove(unchanged.collect()).await
         })
     }
 }

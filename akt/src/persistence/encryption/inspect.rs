@@ -7,7 +7,6 @@ use bytes::Bytes;
 use super::cipher::Place;
 use super::store::{EPOCH_BITS, Encrypted, GENERATION, Reader, or_reason, stored_generation};
 use crate::persistence::StoreError;
-use crate::persistence::journal::{indexed, inspectable};
 use crate::persistence::store::{
     Activation, EntityId, InspectableStore, KindUsage, ListedEntity, Record, RecordId, Snapshot,
     StoreFuture,
@@ -23,7 +22,7 @@ impl Encrypted {
             entity,
             name: GENERATION.into(),
         });
-        let found = indexed(&*self.inner)?.find(markers.collect()).await?;
+        let found = self.inner.find(markers.collect()).await?;
         let offset = |marker: Record| {
             let offset = u64::from(stored_generation(&marker)) << EPOCH_BITS;
             (marker.entity.key, offset)
@@ -34,11 +33,11 @@ impl Encrypted {
 
 impl InspectableStore for Encrypted {
     fn usage(&self) -> StoreFuture<'_, Vec<KindUsage>> {
-        Box::pin(async move { inspectable(&*self.inner)?.usage().await })
+        self.inner.usage()
     }
 
     fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
-        Box::pin(async move { inspectable(&*self.inner)?.kinds().await })
+        self.inner.kinds()
     }
 
     fn list<'a>(
@@ -48,7 +47,7 @@ impl InspectableStore for Encrypted {
         limit: usize,
     ) -> StoreFuture<'a, Vec<ListedEntity>> {
         Box::pin(async move {
-            let mut page = inspectable(&*self.inner)?.list(kind, from, limit).await?;
+            let mut page = self.inner.list(kind, from, limit).await?;
             let id = |listed: &ListedEntity| EntityId::new(kind, listed.key.clone());
             let offsets = self.epoch_offsets(page.iter().map(id).collect()).await?;
             for listed in &mut page {
@@ -62,7 +61,7 @@ impl InspectableStore for Encrypted {
         Box::pin(async move {
             // The generation is read first. If an erasure follows, a write with this epoch conflicts.
             let offsets = self.epoch_offsets(vec![entity.clone()]).await?;
-            let Some(mut found) = inspectable(&*self.inner)?.read(entity).await? else {
+            let Some(mut found) = self.inner.read(entity).await? else {
                 return Ok(None);
             };
             found.epoch |= offsets.get(&entity.key).unwrap_or(&0);
@@ -87,12 +86,12 @@ impl InspectableStore for Encrypted {
     }
 
     fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
-        Box::pin(async move { inspectable(&*self.inner)?.remove_rows(kind, rows).await })
+        self.inner.remove_rows(kind, rows)
     }
 
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
         Box::pin(async move {
-            let found = inspectable(&*self.inner)?.scheduled(after, limit).await?;
+            let found = self.inner.scheduled(after, limit).await?;
             self.decrypt_records(found).await
         })
     }

@@ -80,25 +80,30 @@ impl Encrypted {
         // healthy grains. The records are not calls, and their names say what they are about.
         entities.retain(|entity| !is_internal_kind(&entity.kind));
         let mut encrypted = BTreeSet::new();
-        let store = self.inner.indexed().filter(|_| !entities.is_empty());
-        if let Some(store) = store {
-            // One read settles all entities but those whose oldest calls predate the encryption.
-            let query = |entity: &&EntityId| DueBy {
-                entity: EntityId::clone(entity),
-                now: ALWAYS,
-            };
-            let queries = entities.iter().map(query).collect();
-            let pages = store.due_pages(queries, PageLimit::of_count(1)).await?;
-            let mut plaintext = BTreeSet::new();
-            for call in pages.into_iter().flat_map(|page| page.records) {
-                if is_encrypted(&call.data) {
-                    encrypted.insert(call.entity);
-                } else {
-                    plaintext.insert(call.entity);
-                }
-            }
-            entities.retain(|entity| plaintext.contains(*entity) && !encrypted.contains(*entity));
+
+        if entities.is_empty() {
+            return Ok(encrypted);
         }
+
+        // One read settles all entities but those whose oldest calls predate the encryption.
+        let query = |entity: &&EntityId| DueBy {
+            entity: EntityId::clone(entity),
+            now: ALWAYS,
+        };
+        let queries = entities.iter().map(query).collect();
+        let pages = self
+            .inner
+            .due_pages(queries, PageLimit::of_count(1))
+            .await?;
+        let mut plaintext = BTreeSet::new();
+        for call in pages.into_iter().flat_map(|page| page.records) {
+            if is_encrypted(&call.data) {
+                encrypted.insert(call.entity);
+            } else {
+                plaintext.insert(call.entity);
+            }
+        }
+        entities.retain(|entity| plaintext.contains(*entity) && !encrypted.contains(*entity));
         for chunk in entities.chunks(CONCURRENT_READS) {
             let reads = try_join_all(chunk.iter().map(|entity| self.if_encrypted_call(entity)));
             encrypted.extend(reads.await?.into_iter().flatten());
@@ -191,11 +196,8 @@ impl Encrypted {
 
     /// Returns `entity` if it has encrypted data. Unlike a load, this fences no activation.
     async fn if_encrypted(&self, entity: &EntityId) -> Result<Option<EntityId>, StoreError> {
-        let Some(store) = self.inner.inspectable() else {
-            return Ok(None);
-        };
         let only_for_entity = |error: StoreError| error.unwritten().only_for([entity.clone()]);
-        let Some(found) = store.read(entity).await.map_err(only_for_entity)? else {
+        let Some(found) = self.inner.read(entity).await.map_err(only_for_entity)? else {
             return Ok(None);
         };
         let has_data = self.has_encrypted_data(entity, &found).await;

@@ -33,12 +33,6 @@ fn inner_id(index: IndexId) -> IndexId {
 }
 
 impl Encrypted {
-    fn inner_indexes(&self) -> Result<&dyn SecondaryIndexStore, StoreError> {
-        let missing =
-            || StoreError::new(StoreErrorKind::Config, "the store has no secondary indexes");
-        self.inner.secondary_indexes().ok_or_else(missing)
-    }
-
     fn hash_value(&self, kind: &str, name: &str, value: &[u8]) -> Bytes {
         let key = self.index_key.get();
         let key = key.expect("invariant: `check_keys` has opened the marker");
@@ -92,7 +86,7 @@ impl Encrypted {
 impl SecondaryIndexStore for Encrypted {
     fn indexes<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Vec<StoredIndex>> {
         Box::pin(async move {
-            let mut indexes = self.inner_indexes()?.indexes(kind).await?;
+            let mut indexes = self.inner.indexes(kind).await?;
             for index in &mut indexes {
                 index.name = convert_name(&index.name);
             }
@@ -119,7 +113,7 @@ impl SecondaryIndexStore for Encrypted {
             scan.values = ValueRange::Equal(hash);
             scan.index = inner_id(scan.index);
             let mut found = loop {
-                let found = self.inner_indexes()?.scan_index(scan.clone()).await?;
+                let found = self.inner.scan_index(scan.clone()).await?;
                 if !self.finish_erasures(&scan.index.kind, &found.rows).await? {
                     break found;
                 }
@@ -132,11 +126,7 @@ impl SecondaryIndexStore for Encrypted {
     }
 
     fn begin_build(&self, index: IndexId, build: u64) -> StoreFuture<'_, ()> {
-        Box::pin(async move {
-            self.inner_indexes()?
-                .begin_build(inner_id(index), build)
-                .await
-        })
+        self.inner.begin_build(inner_id(index), build)
     }
 
     fn fill_index(&self, mut fill: IndexFill) -> StoreFuture<'_, Option<Vec<FillOutcome>>> {
@@ -149,23 +139,15 @@ impl SecondaryIndexStore for Encrypted {
                 }
             }
             fill.index = inner_id(fill.index);
-            self.inner_indexes()?.fill_index(fill).await
+            self.inner.fill_index(fill).await
         })
     }
 
     fn finish_build(&self, index: IndexId, build: u64, cursor: Bytes) -> StoreFuture<'_, bool> {
-        Box::pin(async move {
-            self.inner_indexes()?
-                .finish_build(inner_id(index), build, cursor)
-                .await
-        })
+        self.inner.finish_build(inner_id(index), build, cursor)
     }
 
     fn drop_index(&self, index: IndexId, limit: usize) -> StoreFuture<'_, bool> {
-        Box::pin(async move {
-            self.inner_indexes()?
-                .drop_index(inner_id(index), limit)
-                .await
-        })
+        self.inner.drop_index(inner_id(index), limit)
     }
 }

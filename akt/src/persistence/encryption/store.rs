@@ -24,9 +24,8 @@ use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::{unavailable, unix_millis};
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
-    ProjectionStore, Record, SecondaryIndexStore, SliceRange, Snapshot, Store, StoreFuture, Write,
-    WriteOutcome,
+    Activation, Claimed, EntityId, Event, PageLimit, ProjectionStore, Record, SliceRange, Snapshot,
+    Store, StoreFuture, Write, WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 use crate::persistence::{generations, listing, retired_key};
@@ -167,7 +166,7 @@ impl Encrypted {
         // The records are still encrypted, and nothing of them may be kept but their names.
         let now = unix_millis(self.clock.checked_now());
         let mut retired = Vec::new();
-        for record in erased.iter().filter(|_| self.inner.indexed().is_some()) {
+        for record in &erased {
             if let Some(mut key) = retired_key::RetiredKey::of(record, now, 0) {
                 key.data = Bytes::new();
                 retired.push(key);
@@ -412,18 +411,6 @@ impl Store for Encrypted {
         })
     }
 
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        Box::pin(async move {
-            let events = self.inner.events(entity, after, limit).await?;
-            self.decrypt_events(events).await
-        })
-    }
-
     fn event_page<'a>(
         &'a self,
         entity: &'a EntityId,
@@ -436,21 +423,8 @@ impl Store for Encrypted {
         })
     }
 
-    fn entries(&self) -> Option<&dyn EntryStore> {
-        self.inner.entries().map(|_| self as _)
-    }
-
     fn projections(&self) -> &dyn ProjectionStore {
         self.inner.projections()
-    }
-
-    fn inspectable(&self) -> Option<&dyn InspectableStore> {
-        self.inner.indexed()?;
-        self.inner.inspectable().map(|_| self as _)
-    }
-
-    fn indexed(&self) -> Option<&dyn IndexedStore> {
-        self.inner.indexed().map(|_| self as _)
     }
 
     fn slice_events<'a>(
@@ -475,10 +449,6 @@ impl Store for Encrypted {
             let records = self.inner.due(entity, now, limit).await?;
             self.decrypt_records(records).await
         })
-    }
-
-    fn secondary_indexes(&self) -> Option<&dyn SecondaryIndexStore> {
-        self.inner.secondary_indexes().map(|_| self as _)
     }
 
     fn claim<'a>(

@@ -107,7 +107,7 @@ impl Env {
         self.actor.is_stopped() || self.actor.base().is_superseded()
     }
 
-    /// Raises the entity's epoch and reads its row, if an indexed store has one.
+    /// Raises the entity's epoch and reads its row, if it has one.
     pub(super) async fn load_row(&self) -> Result<Option<Loaded>, StoreError> {
         let loads = &self.journal.connect().await?.loads;
         loads.submit(self.id.clone(), self.id.clone(), 0).await
@@ -148,7 +148,6 @@ impl Env {
         Context {
             id: &self.id,
             options: self.options,
-            is_indexed: self.journal.is_indexed(),
             expires_keys: key_sweep::max_age(self.options).is_some(),
             now: self.now(),
         }

@@ -89,11 +89,10 @@ impl Entity {
     pub(crate) async fn delete_keys(&self) -> Result<(), StoreError> {
         // A key leaves the memory only once the store has it, so reading in this order misses none.
         let mut names = self.core().key_names();
-        if let Some(store) = self.journal.connect().await?.store.indexed() {
-            let mut pages = KeyPages::new(store, &self.id);
-            while let Some(page) = pages.next().await? {
-                names.extend(page.into_iter().map(|record| record.name));
-            }
+        let store = &*self.journal.connect().await?.store;
+        let mut pages = KeyPages::new(store, &self.id);
+        while let Some(page) = pages.next().await? {
+            names.extend(page.into_iter().map(|record| record.name));
         }
         names.retain(|name| {
             KeyRecord::parse_name(name).is_some_and(|(method, text)| {

@@ -35,9 +35,7 @@ impl Journal {
         describe: fn(&mut StoredSchema),
     ) -> Result<(), StoreError> {
         let kind = &actor.kind;
-        let Some(store) = self.connect().await?.store.inspectable() else {
-            return Ok(());
-        };
+        let store = &*self.connect().await?.store;
         if identity::is_accepted(system, kind) {
             return Ok(());
         }

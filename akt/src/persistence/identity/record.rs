@@ -5,7 +5,7 @@ use bytes::Bytes;
 use crate::actor::StoreError;
 use crate::persistence::Store;
 use crate::persistence::format::{SCHEMA_KIND, rejected};
-use crate::persistence::journal::{bounded, inspectable, unavailable};
+use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::store::{EntityId, Snapshot, Write, WriteOutcome};
 
 fn record_id(key: &str) -> EntityId {
@@ -16,7 +16,7 @@ pub(in crate::persistence) async fn stored_record(
     store: &dyn Store,
     key: &str,
 ) -> Result<Option<Bytes>, StoreError> {
-    let row = bounded(inspectable(store)?.read(&record_id(key))).await;
+    let row = bounded(store.read(&record_id(key))).await;
     let row = row.map_err(StoreError::unwritten)?;
     Ok(row.and_then(|row| row.snapshot.state))
 }

@@ -2,9 +2,9 @@
 
 use bytes::Bytes;
 
-use super::{declared_name, index_store};
+use super::declared_name;
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::persistence::journal::{Connection, bounded, inspectable};
+use crate::persistence::journal::{Connection, bounded};
 use crate::persistence::store::{
     EntityId, IndexChange, IndexId, IndexScan, IndexState, Store, ValueRange, Write, WriteOutcome,
 };
@@ -79,7 +79,7 @@ async fn find_refusal(
             return Ok(refusal(StoreErrorKind::Taken));
         }
         let scan = IndexScan::new(index.clone(), ValueRange::Equal(value.clone()), 1);
-        let found = index_store(store)?.scan_index(scan).await?;
+        let found = store.scan_index(scan).await?;
         // This comes first, because the entries of an incomplete index may be out of date.
         if found.state != IndexState::Complete {
             return Ok(refusal(StoreErrorKind::IndexIncomplete));
@@ -122,7 +122,7 @@ fn releases(writes: &[Write], index: &IndexId, key: &Bytes) -> bool {
 async fn are_current(store: &dyn Store, writes: &[Write]) -> Result<bool, StoreError> {
     for write in writes {
         let EntityId { kind, key } = &write.entity;
-        let rows = inspectable(store)?.list(kind, key, 1).await?;
+        let rows = store.list(kind, key, 1).await?;
         let is_current = rows.first().is_some_and(|row| {
             row.key == *key && row.epoch == write.epoch && row.sequence == write.sequence
         });
@@ -151,7 +151,7 @@ mod tests {
         let mut write = Write::new(entity, epoch, 0);
         write.indexes = vec![IndexSpec::new::<u8>("slug", true, 1).update(claim)];
         let index = IndexId::new("Room", &*write.indexes[0].name);
-        let indexes = index_store(&store).unwrap();
+        let indexes: &dyn Store = &store;
         indexes.begin_build(index.clone(), 1).await.unwrap();
         indexes.finish_build(index, 1, Bytes::new()).await.unwrap();
         let count = Cell::new(0);

@@ -18,9 +18,9 @@ use super::format::rejected;
 use super::journal::bounded;
 use super::store::{
     INDEX_VALUE_BYTES, IndexChange, IndexId, IndexRow, IndexScan, IndexState, IndexUpdate,
-    SecondaryIndexStore, Store, ValueRange,
+    SecondaryIndexStore, ValueRange,
 };
-use super::{DurableOptions, OrderedKey, StoreError, StoreErrorKind};
+use super::{DurableOptions, OrderedKey, StoreError};
 use crate::actor::StoredState;
 use crate::base::panic::{catch, discard};
 use crate::system::ActorSystem;
@@ -212,16 +212,6 @@ pub(crate) fn declared_name(stored_name: &str) -> &str {
 #[cfg(any(feature = "cluster", feature = "encryption"))]
 pub(crate) fn hashed_name(stored_name: &str) -> Arc<str> {
     format!("#{stored_name}").into()
-}
-
-/// Returns the store's indexes. A build and a lost claim need its other optional parts too.
-pub(crate) fn index_store(store: &dyn Store) -> Result<&dyn SecondaryIndexStore, StoreError> {
-    let detail = "`#[index]` needs a store that implements `SecondaryIndexStore`, `IndexedStore` \
-                  and `InspectableStore`";
-    store
-        .secondary_indexes()
-        .filter(|_| store.indexed().is_some() && store.inspectable().is_some())
-        .ok_or_else(|| StoreError::new(StoreErrorKind::Config, detail))
 }
 
 /// Returns whether the index has `value` for the entity `key`, or `None` if the index is incomplete.

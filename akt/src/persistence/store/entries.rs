@@ -1,4 +1,4 @@
-//! The [`EntryStore`] trait: the operations of durable collections, which a store may offer.
+//! The [`EntryStore`] trait: the operations of durable collections.
 
 use bytes::Bytes;
 
@@ -11,9 +11,6 @@ use super::{EntityId, PageLimit, Record, RecordId, StoreFuture};
 pub const ENTRY_PREFIX: u8 = 0xFE;
 
 /// The operations on ranges of an entity's records, which durable maps and logs need.
-///
-/// Such a store must also be an [`IndexedStore`](super::IndexedStore), and must omit
-/// [entries](ENTRY_PREFIX) from an activation. See [`Store::entries`](super::Store::entries).
 pub trait EntryStore: Send + Sync {
     /// Reads the first page of a range, and the entity's epoch and sequence at the same instant.
     fn range(&self, range: RecordRange) -> StoreFuture<'_, RecordPage>;

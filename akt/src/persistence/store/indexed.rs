@@ -1,16 +1,10 @@
-//! The [`IndexedStore`] trait: operations on single records, which a store may offer.
+//! The [`IndexedStore`] trait: operations on single records.
 
 use bytes::Bytes;
 
 use super::{Activation, DuePage, EntityId, PageLimit, Record, StoreFuture};
 
 /// The operations that keep an entity's cost independent of its number of records.
-///
-/// Without them, an activation creates a row and loads all idempotency keys, durable sends are
-/// ordered by sender, and failed calls are not kept. See [`Store::indexed`](super::Store::indexed).
-///
-/// Without this trait, only a grain's own calls delete its expired keys. Durable signals that do not fit in a saga's
-/// state are postponed, so later signals or a timeout can overtake them.
 pub trait IndexedStore: Send + Sync {
     /// Like [`Store::activate`](super::Store::activate), but returns `None` for an entity that was
     /// never activated, and does not create it.
@@ -31,20 +25,15 @@ pub trait IndexedStore: Send + Sync {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>>;
 
-    /// Returns, for each entity in turn, its first `limit` records whose due time is 0, followed by
-    /// the first `limit` others that are due. The entities are distinct.
+    /// Returns a page for each query: the entity's first records whose due time is 0, followed by the
+    /// first others that are due. `limit` applies to each of the two groups. The entities are distinct.
     ///
     /// Each group is ordered by due time, and then by when the record was inserted. The records of
     /// one write are inserted in the order of [`Write::put`](super::Write::put).
-    fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>>;
+    fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>>;
 
-    /// Like [`due_in_order`](Self::due_in_order), but also limits each group by size, and returns one
-    /// page for each query. The default ignores the size.
-    fn due_pages(&self, queries: Vec<DueBy>, limit: PageLimit) -> StoreFuture<'_, Vec<DuePage>> {
-        let found = self.due_in_order(queries.clone(), limit.count);
-        let limit = PageLimit::of_count(limit.count);
-        Box::pin(async move { Ok(DuePage::split(found.await?, &queries, limit)) })
-    }
+    /// Like [`due_pages`](Self::due_pages), but joins the pages, and does not limit their size.
+    fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>>;
 
     /// Deletes each record that still has the given data. It may skip one that is being written.
     /// This is not a write of the entity: it neither checks nor changes its epoch and sequence.

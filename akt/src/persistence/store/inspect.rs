@@ -1,4 +1,4 @@
-//! The [`InspectableStore`] trait: reads for operators, which a store may offer.
+//! The [`InspectableStore`] trait: reads for operators and background jobs.
 
 use bytes::Bytes;
 
@@ -8,10 +8,6 @@ use crate::persistence::format::SWEEP_KIND;
 use crate::persistence::journal::bounded;
 
 /// The operations that list and read entities without changing their epochs.
-///
-/// Showing, repairing, purging and expiring entities need them, together with an
-/// [`IndexedStore`](super::IndexedStore). So does the detection of a restored store. See
-/// [`Store::inspectable`](super::Store::inspectable).
 pub trait InspectableStore: Send + Sync {
     /// Returns the totals of each kind that has an entity, an event or a record, in the order of
     /// their names. This reads the whole store, and may take up to 50 seconds.
@@ -20,10 +16,8 @@ pub trait InspectableStore: Send + Sync {
     /// Returns the kinds that have an entity that was ever activated, in the order of their names.
     ///
     /// Each node calls this when it starts, to detect a renamed kind, so it must not read the whole
-    /// store. The default returns no kinds, which turns that check off.
-    fn kinds(&self) -> StoreFuture<'_, Vec<String>> {
-        Box::pin(async { Ok(Vec::new()) })
-    }
+    /// store.
+    fn kinds(&self) -> StoreFuture<'_, Vec<String>>;
 
     /// Returns the first `limit` entities of `kind` that were ever activated and whose keys are at
     /// least `from`, in the order of their keys.
@@ -42,15 +36,12 @@ pub trait InspectableStore: Send + Sync {
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>>;
 
     /// Deletes the rows of those entities of `kind` that still have the listed epoch and sequence, and
-    /// have neither events nor records. It may skip any, and the default skips all.
+    /// have neither events nor records. It may skip one that is being written.
     ///
-    /// A store that implements this must give a new row a higher epoch than the `last_event` of the
+    /// The store must give a new row a higher epoch than the `last_event` of the
     /// entity whose kind is `akt.sweep` and whose key is the row's kind. akt first raises that number to
     /// the epochs of the rows that it removes, so no former owner can write to a new one.
-    fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()> {
-        let _ = (kind, rows);
-        Box::pin(async { Ok(()) })
-    }
+    fn remove_rows<'a>(&'a self, kind: &'a str, rows: Vec<ListedEntity>) -> StoreFuture<'a, ()>;
 }
 
 /// Returns the highest epoch that a [removed](InspectableStore::remove_rows) row of `kind` may have had,

@@ -4,8 +4,9 @@
 //! and named records, which hold idempotency keys, reminders, durable sends and entries. All values are
 //! opaque bytes. Times are milliseconds since the Unix epoch, and all numbers fit an `i64`.
 //!
-//! The offsets of projections are in a [`ProjectionStore`]. A store should also be an
-//! [`IndexedStore`], an [`EntryStore`] and an [`InspectableStore`].
+//! A store implements [`Store`], its four supertraits and [`ProjectionStore`]. Every operation is
+//! required, so the compiler tells a store that wraps another what it must forward. A store that lacks
+//! a [`StoreFeature`] returns [`StoreError::unsupported`] from that feature's operations.
 //!
 //! Check an implementation with [`conformance::check`].
 
@@ -53,6 +54,7 @@ pub use self::secondary::{
 pub use self::sql::{Parameters, Statement, Value};
 use super::StoreError;
 use super::journal::millis;
+pub use crate::actor::StoreFeature;
 use crate::base::limits::REMINDER_RETRY;
 pub use crate::base::limits::{STORE_BATCH_BYTES, STORE_TIMEOUT};
 use crate::wire::stable_id;
@@ -66,30 +68,24 @@ pub type StoreFuture<'a, T> = Pin<Box<dyn Future<Output = Result<T, StoreError>>
 /// A database for durable actors and grains.
 ///
 /// Operations must be linearizable per entity, across all processes that share the store.
-pub trait Store: Send + Sync + 'static {
+pub trait Store:
+    IndexedStore + EntryStore + InspectableStore + SecondaryIndexStore + 'static
+{
     /// Returns a random number that was chosen when the database was created. Nodes compare it to
     /// check that they share a store.
     fn id(&self) -> u64;
 
     /// Returns how many calls to [`commit`](Self::commit) a system should run at once. The system
     /// asks again after each batch.
-    fn concurrent_commits(&self) -> usize {
-        1
-    }
+    fn concurrent_commits(&self) -> usize;
 
     /// Returns the group, such as the shard, of a write or of a transaction's `writes`. Only those of
-    /// one group share a commit, and so its outcome. A store that wraps another should pass this call on.
-    fn commit_group(&self, writes: &[Write]) -> u64 {
-        let _ = writes;
-        0
-    }
+    /// one group share a commit, and so its outcome. A store without groups returns 0.
+    fn commit_group(&self, writes: &[Write]) -> u64;
 
-    /// Returns the time of the database server, with which nodes check their own clocks. The default
-    /// is `None`, for a store without a clock of its own. A store that wraps another should pass
-    /// this call on.
-    fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
-        Box::pin(async { Ok(None) })
-    }
+    /// Returns the time of the database server, with which nodes check their own clocks, or `None` if
+    /// the store has no clock of its own.
+    fn server_time(&self) -> StoreFuture<'_, Option<u64>>;
 
     /// Returns the PostgreSQL store that runs this store's operations. Not a public API.
     #[cfg(feature = "postgres")]
@@ -116,37 +112,32 @@ pub trait Store: Send + Sync + 'static {
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>>;
 
     /// Like [`commit`](Self::commit), but applies either all writes of a transaction or none, and
-    /// returns one outcome for each transaction. The default fails.
+    /// returns one outcome for each transaction. This is [`StoreFeature::Transactions`].
     ///
     /// The entities of one transaction are distinct. If two transactions share an entity, their
-    /// epochs for it differ. A store that wraps another should pass this call on.
+    /// epochs for it differ.
     fn commit_transactions(
         &self,
         transactions: Vec<Vec<Write>>,
-    ) -> StoreFuture<'_, Vec<WriteOutcome>> {
-        drop(transactions);
-        let detail = "transactions need a store that implements `commit_transactions`";
-        Box::pin(async move { Err(StoreError::new(super::StoreErrorKind::Config, detail)) })
-    }
+    ) -> StoreFuture<'_, Vec<WriteOutcome>>;
 
-    /// Returns the first `limit` events of `entity` whose number exceeds `after`, in order. Omits
+    /// Returns the first page of the events of `entity` whose number exceeds `after`, in order. Omits
     /// [expired](Write::delete_events_to) events.
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>>;
-
-    /// Like [`events`](Self::events), but also limited by size. The default ignores the size. A store
-    /// that wraps another should pass this call on.
     fn event_page<'a>(
         &'a self,
         entity: &'a EntityId,
         after: u64,
         limit: PageLimit,
+    ) -> StoreFuture<'a, Vec<Event>>;
+
+    /// Calls [`event_page`](Self::event_page) without a limit on the size.
+    fn events<'a>(
+        &'a self,
+        entity: &'a EntityId,
+        after: u64,
+        limit: usize,
     ) -> StoreFuture<'a, Vec<Event>> {
-        self.events(entity, after, limit.count)
+        self.event_page(entity, after, PageLimit::of_count(limit))
     }
 
     /// Returns the first `limit` events of `kind` in each range, including expired ones, in the order
@@ -160,26 +151,8 @@ pub trait Store: Send + Sync + 'static {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Event>>;
 
-    /// Returns the operations of durable collections, if this store has them. A store that wraps
-    /// another should pass this call on.
-    fn entries(&self) -> Option<&dyn EntryStore> {
-        None
-    }
-
     /// Returns the offsets of this store's projections.
     fn projections(&self) -> &dyn ProjectionStore;
-
-    /// Returns the operations on single records, if this store has them. A store that wraps
-    /// another should pass this call on.
-    fn indexed(&self) -> Option<&dyn IndexedStore> {
-        None
-    }
-
-    /// Returns the reads for operators, if this store has them. A store that wraps another should
-    /// pass this call on.
-    fn inspectable(&self) -> Option<&dyn InspectableStore> {
-        None
-    }
 
     /// Returns the first `limit` records of `entity` that are due by `now`, in the order of their
     /// names. Their wake times do not matter.
@@ -200,18 +173,9 @@ pub trait Store: Send + Sync + 'static {
         limit: usize,
     ) -> StoreFuture<'a, Claimed>;
 
-    /// Returns the indexes that find entities by value, if this store has them. A store that wraps
-    /// another should pass this call on.
-    fn secondary_indexes(&self) -> Option<&dyn SecondaryIndexStore> {
-        None
-    }
-
-    /// Destroys the key of `entity`, deletes its data and supersedes its activation. Only an
-    /// encrypted store can do this, so the default fails.
-    fn erase<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, ()> {
-        let detail = format!("erasing a `{}` requires `encryption`", entity.kind);
-        Box::pin(async { Err(StoreError::new(super::StoreErrorKind::Config, detail)) })
-    }
+    /// Destroys the key of `entity`, deletes its data and supersedes its activation. This is
+    /// [`StoreFeature::Erasure`], which only an encrypted store has.
+    fn erase<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, ()>;
 }
 
 /// The identity of a durable grain or actor.
@@ -260,7 +224,7 @@ pub struct Activation {
     pub snapshot: Snapshot,
     /// The number of the latest event, even if it was deleted, or 0.
     pub last_event: u64,
-    /// The records that have no due time, in any order. An [`EntryStore`] omits [entries](ENTRY_PREFIX).
+    /// The records that have no due time, in any order, without [entries](ENTRY_PREFIX).
     pub records: Vec<Record>,
 }
 
@@ -297,7 +261,7 @@ pub struct Write {
     /// The writer's clock.
     pub time: u64,
     /// Replaces the value that [`IndexedStore::load`] returns: a few counters, which spare an
-    /// activation from reading its records. Other stores ignore it.
+    /// activation from reading its records.
     pub summary: Option<Bytes>,
     /// One entry for each index that the writer maintains. See [`SecondaryIndexStore`].
     pub indexes: Vec<IndexUpdate>,

@@ -44,28 +44,25 @@ pub trait ProjectionStore: Send + Sync {
     /// atomically.
     fn load<'a>(&'a self, name: Option<&'a str>) -> StoreFuture<'a, Vec<StoredProjection>>;
 
-    /// Durably applies the whole write, or none of it.
-    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome>;
-
     /// Returns a number that changes whenever the store may have lost commits, as in a failover.
     ///
-    /// The default returns `None`. An offset can then be committed although the store has just lost
-    /// what the event's handler wrote.
-    fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
-        Box::pin(async { Ok(None) })
-    }
+    /// A store that cannot lose commits while it is open returns `None`. If it does lose some, an offset
+    /// can be committed although the store has just lost what the event's handler wrote.
+    fn timeline(&self) -> StoreFuture<'_, Option<u64>>;
 
-    /// Like [`save`](Self::save), but fails with [`Unavailable`](crate::persistence::StoreErrorKind::Unavailable)
-    /// if `timeline` is given and is not the current one. The check must be atomic with the write.
+    /// Durably applies the whole write, or none of it.
     ///
-    /// Implement it together with [`timeline`](Self::timeline).
+    /// Fails with [`Unavailable`](crate::persistence::StoreErrorKind::Unavailable) if `timeline` is given
+    /// and is not the [current one](Self::timeline). The check must be atomic with the write.
     fn save_on_timeline(
         &self,
         write: ProjectionWrite,
         timeline: Option<u64>,
-    ) -> StoreFuture<'_, SaveOutcome> {
-        let _ = timeline;
-        self.save(write)
+    ) -> StoreFuture<'_, SaveOutcome>;
+
+    /// Calls [`save_on_timeline`](Self::save_on_timeline) without a timeline.
+    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+        self.save_on_timeline(write, None)
     }
 
     /// Deletes up to `limit` [expired](super::Write::delete_events_to) events of `kind` that all of
@@ -74,24 +71,17 @@ pub trait ProjectionStore: Send + Sync {
 
     /// Returns the history of the first `limit` entities of `kind` whose keys are at least `from`, in
     /// the order of their keys.
-    ///
-    /// The default returns `None`. A rebuild then reads all events to look for deleted ones, and
-    /// cannot tell them from erased ones.
     fn histories<'a>(
         &'a self,
         kind: &'a str,
         from: &'a [u8],
         limit: usize,
-    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
-        let _ = (kind, from, limit);
-        Box::pin(async { Ok(None) })
-    }
+    ) -> StoreFuture<'a, Vec<EntityHistory>>;
 
     /// Runs a read-only SQL statement and returns its rows.
     ///
     /// Fails with [`Rejected`](crate::persistence::StoreErrorKind::Rejected) if the statement is
-    /// invalid, and with [`Config`](crate::persistence::StoreErrorKind::Config) if the store has no
-    /// SQL.
+    /// invalid. This is [`StoreFeature::Sql`](super::StoreFeature::Sql).
     fn query(&self, statement: Statement) -> StoreFuture<'_, Vec<Vec<Value>>>;
 }
 

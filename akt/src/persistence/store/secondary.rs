@@ -11,8 +11,10 @@ use super::{StoreFuture, Write};
 /// The longest indexed value. Together with a key, it fits an entry of a PostgreSQL B-tree.
 pub(crate) const INDEX_VALUE_BYTES: usize = 1024;
 
-/// Secondary indexes, each of which holds at most one value for each entity of a kind. See
-/// [`Store::secondary_indexes`](super::Store::secondary_indexes).
+/// Secondary indexes, each of which holds at most one value for each entity of a kind.
+///
+/// A store without [this feature](super::StoreFeature::SecondaryIndexes) fails all of these operations,
+/// and treats each write as if no index existed.
 ///
 /// A store that has them does the following atomically with each write, for each existing index of the
 /// writer's kind and in any [state](IndexState):

@@ -179,7 +179,7 @@ impl Engine<'_> {
             give_up: time::later(time::now(), period.saturating_sub(used)),
             without_key: timeout,
         };
-        let record = call.needs_record(self.system).then(|| RecordId {
+        let record = call.needs_record().then(|| RecordId {
             entity: self.entity.clone(),
             name: attempt.record_name(),
         });

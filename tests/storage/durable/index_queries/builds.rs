@@ -25,8 +25,7 @@ async fn write_without_index(store: &MemoryStore, count: u64, slug: fn(u64) -> S
 }
 
 async fn stored(store: &MemoryStore) -> Option<StoredIndex> {
-    let indexes = store.secondary_indexes().unwrap();
-    indexes.indexes("Room").await.unwrap().pop()
+    store.indexes("Room").await.unwrap().pop()
 }
 
 async fn count_when_ready(node: &Node) -> u64 {

@@ -5,10 +5,11 @@ use std::ops::Bound;
 use akt::grain::index::{IndexCursor, IndexError, IndexQuery};
 use akt::persistence::OrderedKey;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::store::StoreFeature;
 use futures_util::TryStreamExt;
 
 use super::{Player, Room, deploy, find};
-use crate::durable::fakes::Unindexed;
+use crate::durable::fakes::minimal;
 use crate::durable::fixtures::*;
 
 async fn keys<V: OrderedKey + Send + 'static>(query: IndexQuery<u64, V>) -> Vec<u64> {
@@ -104,9 +105,10 @@ async fn outage_and_missing_host_are_errors() {
 
 #[tokio::test(start_paused = true)]
 async fn store_without_indexes_is_refused() {
-    let node = builder(Unindexed(MemoryStore::new())).grain::<Room>();
-    assert!(matches!(
-        node.start().await,
-        Err(akt::node::NodeError::Store(_))
-    ));
+    let node = builder(minimal(MemoryStore::new())).grain::<Room>();
+    let Err(akt::node::NodeError::Store(error)) = node.start().await else {
+        panic!("the store is not refused");
+    };
+    let lacking = error.unsupported_feature();
+    assert_eq!(lacking, Some(StoreFeature::SecondaryIndexes));
 }

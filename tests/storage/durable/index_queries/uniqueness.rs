@@ -78,8 +78,7 @@ async fn check_names_the_grains_that_would_block_a_build() {
     assert!(error.contains("Room/42 cannot be indexed"), "{error}");
     assert!(!error.contains("nn@"), "{error}");
     assert!(!refusal::<Plain>(&store).await.contains(DUPLICATE));
-    let indexes = store.secondary_indexes().unwrap();
-    assert_eq!(indexes.indexes("Room").await.unwrap(), []);
+    assert_eq!(store.indexes("Room").await.unwrap(), []);
 }
 
 /// Builds the index, and then changes the function that computes its values.
@@ -138,7 +137,6 @@ async fn check_promotion(store: &dyn Fn() -> StoreSource, encryption: Option<Enc
         None => overlapping(store()),
     };
     let opened = store().open().await.unwrap();
-    let indexes = opened.secondary_indexes().unwrap();
     let first = builder().grain::<OldRoom>().start().await.unwrap();
     let plain = builder().grain::<Plain>().start().await.unwrap();
     first
@@ -153,7 +151,7 @@ async fn check_promotion(store: &dyn Fn() -> StoreSource, encryption: Option<Enc
         .unwrap();
     first.shutdown().await;
     soon(plain.index(Plain::by_name()).ready()).await.unwrap();
-    let built = indexes.indexes("Room").await.unwrap();
+    let built = opened.indexes("Room").await.unwrap();
 
     let checked = builder().grain::<Promoted>().check_schema().await;
     assert!(checked.unwrap_err().to_string().contains(DUPLICATE));
@@ -182,7 +180,7 @@ async fn check_promotion(store: &dyn Fn() -> StoreSource, encryption: Option<Enc
         Ok(Some(10))
     );
     // Nothing was built, so the number of grains does not matter.
-    assert_eq!(indexes.indexes("Room").await.unwrap(), built);
+    assert_eq!(opened.indexes("Room").await.unwrap(), built);
     plain.shutdown().await;
 }
 

@@ -10,7 +10,7 @@ use futures_util::StreamExt;
 use tokio::time::{Instant, timeout};
 
 use super::app::*;
-use crate::durable::fakes::Throttled;
+use crate::durable::fakes::throttled;
 use crate::durable::fixtures::*;
 
 /// How much later than without the trouble a bystander may be served.
@@ -53,7 +53,7 @@ impl Queue {
     async fn start(self, world: &World) -> Node {
         let store = MemoryStore::new();
         let node = if self == Self::Admission {
-            builder(Throttled::new(store, COST))
+            builder(throttled(store, COST))
         } else {
             store.inject(Fault::SlowCommits(Duration::from_millis(10)));
             builder(store)

@@ -15,7 +15,6 @@ use super::list::{self, ATTEMPTS, BACKOFF, HostRecord};
 use crate::actor::StoreError;
 use crate::base::time;
 use crate::persistence::format;
-use crate::persistence::journal::inspectable;
 use crate::persistence::store::{Activation, Snapshot, Store, Write, WriteOutcome};
 use crate::wire::KindId;
 
@@ -80,7 +79,7 @@ impl Backfills {
 
 /// Returns the kind's backfill, unless none has begun since a host last omitted its changes.
 pub(crate) async fn current(store: &dyn Store, kind: &str) -> Result<Option<Backfill>, StoreError> {
-    let row = inspectable(store)?.read(&list::entity()).await?;
+    let row = store.read(&list::entity()).await?;
     let mut backfills = Backfills::of(&row.unwrap_or_default());
     Ok(backfills.0.remove(&KindId::of(kind)))
 }

@@ -172,10 +172,6 @@ async fn next_findings(
         .ok_or_else(|| unavailable("this node cannot update the store's list of hosts"))?;
     match (changed, latest.borrow_and_update().clone()) {
         (Ok(()), Some(findings)) => Ok(findings),
-        (Err(_), Some(_)) => Err(unavailable("the node is shutting down")),
-        (_, None) => Err(StoreError::new(
-            StoreErrorKind::Config,
-            "`exclusive_store` needs a store that implements `IndexedStore` and `InspectableStore`",
-        )),
+        _ => Err(unavailable("the node is shutting down")),
     }
 }

@@ -12,7 +12,7 @@ use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::persistence::data::StoredKind;
 use crate::persistence::format::HOSTS_KIND;
-use crate::persistence::journal::{indexed, inspectable, unavailable};
+use crate::persistence::journal::unavailable;
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{Activation, EntityId, Record, RecordId, Store, WriteOutcome};
 use crate::remote::cbor;
@@ -141,7 +141,7 @@ pub(super) async fn read(store: &dyn Store) -> Result<Vec<Record>, StoreError> {
     let list = entity();
     let start = [RecordKind::Host.prefix()];
     let end = RecordKind::Host.end();
-    indexed(store)?.scan(&list, &start, &end, HOSTS_MAX).await
+    store.scan(&list, &start, &end, HOSTS_MAX).await
 }
 
 pub(super) async fn put(
@@ -176,7 +176,7 @@ pub(super) fn contended() -> StoreError {
 /// Reads the list's row, or creates it. The epoch is not raised, so one of several concurrent writes
 /// always succeeds.
 pub(super) async fn row(store: &dyn Store) -> Result<Activation, StoreError> {
-    if let Some(row) = inspectable(store)?.read(&entity()).await? {
+    if let Some(row) = store.read(&entity()).await? {
         return Ok(row);
     }
     let created = store.activate(vec![entity()]).await?.pop();
@@ -184,7 +184,6 @@ pub(super) async fn row(store: &dyn Store) -> Result<Activation, StoreError> {
 }
 
 pub(super) async fn remove(store: &dyn Store, name: Bytes) -> Result<(), StoreError> {
-    let store = indexed(store)?;
     let id = RecordId {
         entity: entity(),
         name,

@@ -79,7 +79,7 @@ struct Findings {
     rival: Option<Rival>,
 }
 
-/// `None` until this node is listed. The channel is closed if the store cannot keep the list.
+/// `None` until this node is listed.
 struct Latest(watch::Receiver<Option<Findings>>);
 
 /// The name of this node's record.
@@ -152,9 +152,7 @@ pub(super) async fn others(
 ) -> Result<Vec<RunningSchema>, StoreError> {
     let journal = Journal::of(system);
     let store = &*journal.connect().await?.unencrypted;
-    if store.indexed().is_none() {
-        return Ok(Vec::new());
-    }
+
     let own = system.extension::<OwnName>();
     let id = KindId::of(kind);
     let mut schemas = BTreeSet::new();

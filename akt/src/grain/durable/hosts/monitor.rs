@@ -14,7 +14,7 @@ use crate::actor::StoreError;
 use crate::base::limits::STORE_RETRY;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
-use crate::persistence::journal::{Journal, bounded, indexed};
+use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
 use crate::persistence::polling;
 use crate::persistence::store::{Record, Store};
@@ -100,9 +100,7 @@ impl Monitor {
                 Err(_) => time::sleep(STORE_RETRY).await,
             }
         };
-        if store.indexed().is_none() || store.inspectable().is_none() {
-            return journal.sharing.turn_off();
-        }
+
         let mut timer = PollTimer::default();
         loop {
             let mut round = Box::pin(bounded(self.round(store)));
@@ -187,7 +185,7 @@ impl Monitor {
         }
         let expired = self.expired(began);
         if !expired.is_empty() {
-            indexed(store)?.remove(expired).await?;
+            store.remove(expired).await?;
         }
         Ok(())
     }

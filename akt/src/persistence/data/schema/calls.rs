@@ -25,7 +25,7 @@ impl StoredKind {
         extent: Extent,
     ) -> Result<Scan, StoreError> {
         let kind = self.types.name();
-        let store = self.inspectable().await?;
+        let store = self.store().await?;
         let types = self.task_types();
         let mut after = self.first_call();
         loop {
@@ -144,9 +144,7 @@ fn set_field_problem(decode: impl FnOnce() -> bool) -> Option<String> {
 impl ValueCheck {
     /// Reads the replies that retries would get. One page is read even after the deadline.
     pub(super) async fn replies(&self, entity: &StoredEntity, extent: Extent) -> Finding {
-        let Some(store) = entity.kind.store().await?.indexed() else {
-            return Ok(None);
-        };
+        let store = entity.kind.store().await?;
         let mut pages = KeyPages::new(store, &entity.id);
         while let Some(page) = pages.next().await.map_err(StoreError::unwritten)? {
             let problem = page.iter().find_map(|key| self.reply(&entity.kind, key));

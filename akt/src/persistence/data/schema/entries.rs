@@ -5,7 +5,6 @@ use crate::actor::StoredState;
 use crate::persistence::collections::fields_of;
 use crate::persistence::data::collections::{StoredCollection, encoded_key};
 use crate::persistence::data::{DataError, StoredEntity, read};
-use crate::persistence::generations::entry_store;
 use crate::persistence::store::RecordRange;
 
 /// Describes an element that a conversion has added to a collection, but that cannot become an entry.
@@ -36,7 +35,7 @@ impl ValueCheck {
         let Some(prefix) = &collection.prefix else {
             return Ok(None);
         };
-        let store = entry_store(entity.kind.store().await?)?;
+        let store = entity.kind.store().await?;
         let mut next = Some(RecordRange::with_prefix(entity.id.clone(), prefix));
         while let Some(range) = next {
             let page = read(store.range(range.clone())).await?;

@@ -35,7 +35,6 @@ use crate::base::time::{self, Instant};
 use crate::persistence::Store;
 use crate::persistence::identity::mismatch;
 use crate::persistence::identity::record::{begin_write, commit, stored_record};
-use crate::persistence::journal::inspectable;
 use crate::persistence::store::{EntityId, ListedEntity, RecordId};
 use crate::wire::UNKNOWN_KEY_FIELDS;
 
@@ -114,7 +113,7 @@ async fn has_data(store: &dyn Store, kind: &str) -> Result<bool, StoreError> {
         entity: EntityId::new(kind, Bytes::new()),
         name: Bytes::new(),
     };
-    let calls = read(inspectable(store)?.scheduled(&first_call, 1)).await?;
+    let calls = read(store.scheduled(&first_call, 1)).await?;
     Ok(!calls.is_empty())
 }
 
@@ -122,7 +121,7 @@ async fn has_data(store: &dyn Store, kind: &str) -> Result<bool, StoreError> {
 async fn first_keys(store: &dyn Store, kind: &str) -> Result<Vec<Bytes>, StoreError> {
     let mut from = Vec::new();
     loop {
-        let mut page = read(inspectable(store)?.list(kind, &from, STORE_PAGE)).await?;
+        let mut page = read(store.list(kind, &from, STORE_PAGE)).await?;
         let Some(last) = page.last() else {
             return Ok(Vec::new());
         };
@@ -139,14 +138,6 @@ impl StoredKind {
     /// Identifies the schema of the running code among those in the kind's record.
     pub(crate) fn schema_fingerprint(&self) -> Option<u64> {
         SchemaRecord::of(self).fingerprint()
-    }
-
-    /// Fails with a configuration error if the store cannot hold the kind's collections.
-    pub(crate) async fn check_entry_store(&self) -> Result<(), StoreError> {
-        if self.types.options().has_collections {
-            crate::persistence::generations::entry_store(self.store().await?)?;
-        }
-        Ok(())
     }
 
     /// Fails with a configuration error if the running code would misread stored data.
@@ -228,7 +219,7 @@ impl StoredKind {
         }
         let store = self.store().await?;
         let mut keys = first_keys(store, self.types.name()).await?;
-        let calls = read(inspectable(store)?.scheduled(&self.first_call(), 1)).await?;
+        let calls = read(store.scheduled(&self.first_call(), 1)).await?;
         keys.extend(calls.into_iter().map(|call| call.entity.key));
         if keys.is_empty() {
             return Ok(None);
@@ -382,7 +373,7 @@ pub(crate) async fn unregistered(
     kinds: &[StoredKind],
 ) -> Result<Vec<UnregisteredKind>, StoreError> {
     let mut found = Vec::new();
-    for name in read(inspectable(store)?.kinds()).await? {
+    for name in read(store.kinds()).await? {
         let is_known = name.starts_with(INTERNAL) || kinds.iter().any(|it| it.types.name() == name);
         if is_known || first_keys(store, &name).await?.is_empty() {
             continue;

@@ -15,7 +15,6 @@ use super::{INTERNAL, has_data, recorded};
 use crate::actor::StoreError;
 use crate::persistence::data::{StoredKind, read};
 use crate::persistence::identity;
-use crate::persistence::journal::inspectable;
 
 impl StoredKind {
     /// Fails if this kind replaces another one that has data.
@@ -25,7 +24,7 @@ impl StoredKind {
         if recorded(store, kind).await?.is_some() {
             return Ok(());
         }
-        let mut others = read(inspectable(store)?.kinds()).await?;
+        let mut others = read(store.kinds()).await?;
         others.retain(|other| !other.starts_with(INTERNAL) && !program.names.contains(other));
         if others.is_empty() || has_data(store, kind).await? {
             return Ok(());

@@ -60,9 +60,6 @@ pub(crate) struct Programs {
 impl Programs {
     /// An unreadable record counts as missing, so the next start replaces it.
     pub(crate) async fn load(store: &dyn Store, category: Category) -> Result<Self, StoreError> {
-        if store.inspectable().is_none() {
-            return Ok(Self::default());
-        }
         Ok(Self::decode(stored_record(store, category.key()).await?))
     }
 
@@ -148,9 +145,6 @@ impl Program {
         store: &dyn Store,
         category: Category,
     ) -> Result<(), StoreError> {
-        if store.inspectable().is_none() {
-            return Ok(());
-        }
         commit(store, Vec::from_iter(self.write(store, category).await?)).await
     }
 }

@@ -54,8 +54,7 @@ pub(super) fn want_key(entity: &Entity, call: &InboundCall) {
 
 /// Returns `true` if `call` is part of a transaction that may extend the entity's chain now.
 pub(super) fn poll_chain(entity: &Entity, call: &InboundCall) -> bool {
-    // Without an index, an entity can neither recognize a write nor forget an aborted key.
-    if !call.kind().is_transaction() || !entity.journal.is_indexed() {
+    if !call.kind().is_transaction() {
         return false;
     }
     let key = key_of(entity, call);

@@ -15,7 +15,6 @@ use crate::base::limits::STORE_TIMEOUT;
 use crate::base::time;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::fields::entries::detached;
-use crate::persistence::generations::entry_store;
 use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::store::{RecordPage, RecordRange};
 
@@ -41,7 +40,7 @@ impl Entity {
         &self,
         range: &RecordRange,
     ) -> Result<RecordPage, StoreError> {
-        let store = entry_store(&*self.journal.connect().await?.store)?;
+        let store = &*self.journal.connect().await?.store;
         for _ in 0..ATTEMPTS {
             let before = self.core().row();
             let page = bounded(store.range(range.clone())).await?;

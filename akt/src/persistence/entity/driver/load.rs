@@ -14,8 +14,7 @@ use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Changes, EventNumber, Keys, Sequence};
 use crate::persistence::event_reader::EventReader;
 use crate::persistence::format;
-use crate::persistence::index::index_store;
-use crate::persistence::journal::{Connection, bounded, inspectable, superseded, unavailable};
+use crate::persistence::journal::{Connection, bounded, superseded, unavailable};
 use crate::persistence::key_sweep;
 use crate::persistence::restore::Confirmed;
 use crate::persistence::store::{Activation, KeyId, Record, Store, Write};
@@ -24,21 +23,9 @@ pub(super) fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError 
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
 }
 
-/// Raises the entity's epoch and reads it. An indexed store creates nothing for an entity that
-/// it does not have, so that reads of unknown keys leave no rows.
-async fn fence_and_read(
-    entity: &Entity,
-    connection: &Connection,
-) -> Result<(Activation, Keys), StoreError> {
-    if entity.options.indexes().any(|index| !index.is_optional) {
-        index_store(&*connection.store)?;
-    }
-    if connection.store.indexed().is_none() {
-        let stored = connection.activations.raise(&entity.id).await?;
-        let keys = Keys::loaded(&stored.records, entity.methods);
-        let keys = keys.map_err(|reason| corrupt("idempotency key", &reason))?;
-        return Ok((stored, keys));
-    }
+/// Raises the entity's epoch and reads it. The store creates nothing for an entity that it does not
+/// have, so that reads of unknown keys leave no rows.
+async fn fence_and_read(entity: &Entity) -> Result<(Activation, Keys), StoreError> {
     let loaded = entity.load_row().await?.unwrap_or_default();
     if loaded.summary.is_some() {
         entity.journal.start_expiry(&entity.system);
@@ -198,7 +185,7 @@ async fn load(
 ) -> Result<LoadedRow, StoreError> {
     entity.core().note_contests(entity.contests());
     let began = time::now();
-    let (stored, keys) = fence_and_read(entity, connection).await?;
+    let (stored, keys) = fence_and_read(entity).await?;
     let key_id = entity.journal.take_key_id(&entity.id);
     check_for_lost_data(entity, &stored, began).await?;
     // A long replay must not keep other grains from being admitted.
@@ -264,9 +251,7 @@ pub(crate) async fn rebuild(
         // The event hook may maintain transient fields, so it must see the events that a load replays.
         // All steps before the aborted ones are committed, so the store has them.
         let store = &*entity.journal.connect().await?.store;
-        let stored = bounded(inspectable(store)?.read(&entity.id))
-            .await?
-            .unwrap_or_default();
+        let stored = bounded(store.read(&entity.id)).await?.unwrap_or_default();
         if stored.last_event != entity.core().last_event().get() {
             let detail = "another activation or a repair has changed the entity";
             return Err(superseded(detail));

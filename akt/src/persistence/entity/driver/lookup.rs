@@ -10,7 +10,6 @@ use crate::actor::{AskFault, StoreError};
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key, Known, Lookup};
-use crate::persistence::journal::indexed;
 use crate::persistence::key_record::{KeyRecord, key_count};
 use crate::persistence::retired_key;
 use crate::persistence::store::{EntityId, RecordId};
@@ -65,7 +64,7 @@ async fn read_keys(entity: &Entity, lookup: &Lookup) -> Result<HashMap<Bytes, By
     let connection = entity.journal.connect().await?;
     // No key is added before the count is known, so the scan misses none.
     if lookup.needs_count {
-        let count = key_count(indexed(&*connection.store)?, &entity.id).await?;
+        let count = key_count(&*connection.store, &entity.id).await?;
         entity.core().keys_counted(count);
         if count == 0 && !keys.iter().any(Key::is_of_transaction) {
             return Ok(HashMap::new());
@@ -87,7 +86,7 @@ async fn read_keys(entity: &Entity, lookup: &Lookup) -> Result<HashMap<Bytes, By
     let found = found.into_iter().map(|record| (record.name, record.data));
     let mut found: HashMap<_, _> = found.collect();
     for location in retired {
-        let store = indexed(&*connection.store)?;
+        let store = &*connection.store;
         if let Some(data) = location.select(store, &found).await? {
             found.insert(location.own.name, data);
         }

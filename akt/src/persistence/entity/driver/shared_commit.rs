@@ -156,7 +156,7 @@ pub(super) fn role_in_shared_commit(entity: &Entity, write: &Write) -> Option<Ro
     }
     let name = offers.own_response.take()?;
     // Other callers must not wait for the saga.
-    if !can_share(write) || core.has_outputs() || !entity.journal.is_indexed() {
+    if !can_share(write) || core.has_outputs() {
         return None;
     }
     drop(core);

@@ -105,10 +105,7 @@ pub(crate) async fn complete(
 ) -> Result<(), StoreError> {
     entity.codec().list_indexes(submission);
     submission.write.time = entity.now();
-    submission
-        .write
-        .summary
-        .take_if(|_| !entity.journal.is_indexed());
+
     if entity.is_strict() && !entity.journal.sharing.is_writable() {
         Box::pin(entity.journal.sharing.until_writable()).await?;
     }

@@ -19,7 +19,7 @@ use crate::persistence::collections::{
 use crate::persistence::entity::proto::{Changes, Draft, Encoded};
 use crate::persistence::format;
 use crate::persistence::format::rejected;
-use crate::persistence::generations::{deletion_task, entry_store};
+use crate::persistence::generations::deletion_task;
 use crate::persistence::store::{Record, Snapshot};
 use crate::wire::inspect::{Composite, Field};
 
@@ -154,7 +154,6 @@ impl FieldCodec<'_> {
         fields: &mut dyn StoredState,
         write: impl Fn(Changes) -> F,
     ) -> Result<(), StoreError> {
-        entry_store(&*self.env.journal.connect().await?.store)?;
         self.env.journal.start_expiry(&self.env.system);
         let collections = fields_of(fields);
         if staged_bytes(&collections)? <= STORE_PAGE_BYTES || stored.state.is_none() {

@@ -11,9 +11,7 @@ use crate::actor::{StoreError, StoredState};
 use crate::persistence::entity::proto::{Changes, Draft, EventNumber, Submission};
 use crate::persistence::format;
 use crate::persistence::format::rejected;
-use crate::persistence::index::{
-    EntryChecks, IndexSpec, has_entry, index_store, maintains_optional,
-};
+use crate::persistence::index::{EntryChecks, IndexSpec, has_entry, maintains_optional};
 use crate::persistence::store::{Activation, IndexChange, IndexId, Store};
 
 /// By the name of the index. One whose value is unknown is missing.
@@ -103,7 +101,7 @@ impl FieldCodec<'_> {
         value: Bytes,
     ) -> Result<Option<bool>, StoreError> {
         let id = self.index_id(index);
-        let is_listed = has_entry(index_store(store)?, id.clone(), &self.env.id.key, value).await?;
+        let is_listed = has_entry(store, id.clone(), &self.env.id.key, value).await?;
         if is_listed == Some(false) {
             tracing::warn!(entity = ?self.env.path(), index = index.name, "the loaded value is not in the index until the next write; has its code changed, or is its default random or clock-based?");
             EntryChecks::of(&self.env.system, id).report_mismatch();

@@ -83,13 +83,7 @@ impl FieldCodec<'_> {
         let has_coded_value = undo.fields.as_ref().is_some_and(|it| it.has_coded_value);
         let has_changed_transient =
             options.has_transient_fields && undo.cause == ChangedBy::MutableCode;
-        if !has_coded_value && !has_changed_transient {
-            None
-        } else if options.has_events && !self.env.journal.is_inspectable() {
-            Some(Undone::NeedsReload)
-        } else {
-            Some(Undone::NeedsRebuild)
-        }
+        (has_coded_value || has_changed_transient).then_some(Undone::NeedsRebuild)
     }
 
     pub(crate) fn restore(

@@ -1,6 +1,6 @@
 //! What an activation knows about its idempotency keys.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::HashMap;
 use std::mem::take;
 use std::sync::Arc;
 
@@ -13,11 +13,10 @@ use super::numbers::Sequence;
 use crate::actor::StoreError;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::methods::{Handler, MethodTable};
-use crate::base::limits::{IDEMPOTENCY_HASHES, IDEMPOTENCY_UNINDEXED_KEYS};
+use crate::base::limits::IDEMPOTENCY_HASHES;
 use crate::persistence::format::TRANSACTION_METHOD;
-use crate::persistence::key_record::{KeyRecord, Retention};
+use crate::persistence::key_record::KeyRecord;
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::Record;
 use crate::wire::MethodId;
 
 /// The first byte of an entity's summary.
@@ -82,8 +81,6 @@ enum Rest {
     /// This activation wrote all of them, and these are their hashes. That spares a new entity the
     /// lookups.
     Hashes(Vec<u64>),
-    /// There are none, because the store cannot look keys up. These are all keys, oldest first.
-    Loaded(VecDeque<Key>),
 }
 
 #[cfg_attr(test, derive(Hash))]
@@ -143,7 +140,7 @@ impl Counter {
 }
 
 impl Keys {
-    /// Returns the keys of an entity with `sequence` writes in an indexed store.
+    /// Returns the keys of an entity with `sequence` writes .
     pub(crate) fn summarized(summary: Option<Bytes>, sequence: Sequence) -> Self {
         let mut keys = Self::default();
         if sequence == Sequence::UNWRITTEN {
@@ -152,34 +149,6 @@ impl Keys {
             keys.counter = summary.and_then(|summary| Counter::from_summary(summary, sequence));
         }
         keys
-    }
-
-    /// Returns the keys among all of an entity's records.
-    pub(crate) fn loaded(records: &[Record], methods: &MethodTable) -> Result<Self, String> {
-        let mut keys = Self::default();
-        let mut found = Vec::new();
-        for record in records {
-            let Some((id, text)) = KeyRecord::parse_name(&record.name) else {
-                continue;
-            };
-            // The key of a removed handler still takes its place in the window.
-            let handler = keys.handler(methods, id);
-            let handler = handler.unwrap_or_else(|| Arc::new(Handler::absent(id)));
-            let key = Key::new(handler, record.name.slice_ref(text));
-            found.push((key, KeyRecord::decode(&record.data)?));
-        }
-        found.sort_by_key(|(_, record)| record.number);
-        keys.counted(found.last().map_or(0, |(_, record)| record.number + 1));
-        keys.rest = Rest::Loaded(VecDeque::new());
-        for (key, record) in found {
-            keys.insert(key, Handled::stored(record));
-        }
-        Ok(keys)
-    }
-
-    /// Returns `true` if all keys are in memory.
-    pub(super) fn is_complete(&self) -> bool {
-        matches!(self.rest, Rest::Loaded(_))
     }
 
     /// Returns `None` until the keys in the store have been counted.
@@ -228,7 +197,6 @@ impl Keys {
                 Rest::Nothing => false,
                 Rest::Hashes(_) if self.may_have_retired && key.is_of_transaction() => false,
                 Rest::Hashes(hashes) => !hashes.contains(&xxh3_64(&key.name)),
-                Rest::Loaded(_) => true,
             };
             is_absent.then_some(&Known::Absent)
         })
@@ -293,25 +261,19 @@ impl Keys {
         self.pinned_alias = None;
         let is_own =
             matches!(self.known.get(&key.name), Some(Known::Handled(call)) if !call.is_stored);
-        if !is_own && !self.is_complete() {
+        if !is_own {
             self.known.remove(&key.name);
         }
     }
 
-    pub(super) fn insert(&mut self, key: Key, call: Handled) {
-        let replaced = self.known.insert(key.name.clone(), Known::Handled(call));
+    pub(super) fn insert(&mut self, key: &Key, call: Handled) {
+        self.known.insert(key.name.clone(), Known::Handled(call));
         match &mut self.rest {
             Rest::Nothing => {}
             Rest::Hashes(hashes) if hashes.len() < IDEMPOTENCY_HASHES => {
                 hashes.push(xxh3_64(&key.name));
             }
             Rest::Hashes(_) => self.rest = Rest::Nothing,
-            Rest::Loaded(order) => {
-                if replaced.is_some() {
-                    order.retain(|other| other.name != key.name);
-                }
-                order.push_back(key);
-            }
         }
     }
 
@@ -327,9 +289,6 @@ impl Keys {
 
     pub(crate) fn remove(&mut self, name: &Bytes) {
         self.known.remove(name);
-        if let Rest::Loaded(order) = &mut self.rest {
-            order.retain(|key| key.name != name);
-        }
     }
 
     /// Forgets the keys of a step that is not committed.
@@ -342,32 +301,9 @@ impl Keys {
         }
     }
 
-    /// Removes and returns the expired keys, if all keys are in memory.
-    pub(super) fn evict(&mut self, retention: Retention, count: u64, now: u64) -> Vec<Key> {
-        let Rest::Loaded(order) = &mut self.rest else {
-            return Vec::new();
-        };
-        let limit = retention.window.max(IDEMPOTENCY_UNINDEXED_KEYS);
-        let mut expired = Vec::new();
-        while let Some(oldest) = order.front() {
-            if let Some(Known::Handled(call)) = self.known.get(&oldest.name)
-                && retention.keeps(&call.record, count, now)
-                && order.len() as u64 <= limit
-            {
-                break;
-            }
-            self.known.remove(&oldest.name);
-            expired.extend(order.pop_front());
-        }
-        expired
-    }
-
     /// Drops this activation's keys that the store now has. No write may be in flight, so that
     /// `is_unwritten` covers all others.
     pub(crate) fn written(&mut self, is_unwritten: impl Fn(&Bytes) -> bool) {
-        if self.is_complete() {
-            return;
-        }
         self.known.retain(|name, known| match known {
             Known::Handled(call) if !call.is_stored => {
                 call.running.is_some()

@@ -260,12 +260,11 @@ impl Core {
             // rounding lets one task delete many keys.
             let period = millis(SAGA_FOREIGN_CALL_TIME);
             time = (now + 2 * period).next_multiple_of(period);
-            if !self.keys.is_complete() {
-                let due = time.saturating_add(retention.ttl);
-                let task = expiry::key_task(cx.id, retention, due);
-                self.step.changes.put(task);
-                self.effects.start_expiry = true;
-            }
+
+            let due = time.saturating_add(retention.ttl);
+            let task = expiry::key_task(cx.id, retention, due);
+            self.step.changes.put(task);
+            self.effects.start_expiry = true;
         }
         let record = KeyRecord {
             number: counter.count,
@@ -286,12 +285,7 @@ impl Core {
             record,
             is_stored: false,
         };
-        self.keys.insert(key, call);
-        for expired in self.keys.evict(retention, counter.count, now) {
-            expired
-                .names()
-                .for_each(|name| self.step.changes.delete(name));
-        }
+        self.keys.insert(&key, call);
         // The key that leaves the window now is no younger than this one, so it has expired by
         // `now + ttl`. One task covers all keys that expire before it is due.
         let delay = match retention.ttl {
@@ -300,7 +294,7 @@ impl Core {
         };
         // A task that is due later than a new one would be was written under a longer `ttl`.
         let is_covered = (now + retention.ttl.max(1)..=now + delay).contains(&counter.sweep_due);
-        if !self.keys.is_complete() && counter.count > retention.window && !is_covered {
+        if counter.count > retention.window && !is_covered {
             counter.sweep_due = now + delay;
             let task = expiry::key_task(cx.id, retention, counter.sweep_due);
             self.step.changes.put(task);

@@ -180,8 +180,6 @@ pub(crate) struct Effects {
 pub(crate) struct Context<'a> {
     pub(crate) id: &'a EntityId,
     pub(crate) options: &'static DurableOptions,
-    /// The store can look records up, and delete expired ones.
-    pub(crate) is_indexed: bool,
     /// The kind's idempotency keys have a maximum age.
     pub(crate) expires_keys: bool,
     /// In Unix milliseconds.

@@ -165,11 +165,9 @@ impl Core {
             // A sender that is told may make up for the call, which must then not be repeated.
             data = FailedCall::with_call(&data, &call.encode()?);
         }
-        // Only an indexed store can delete the record again.
-        if cx.is_indexed {
-            let unique = [self.row.loaded_epoch().get(), self.inbox.next()];
-            records.extend(expiry::failure_records(cx.id, unique, time, data));
-        }
+
+        let unique = [self.row.loaded_epoch().get(), self.inbox.next()];
+        records.extend(expiry::failure_records(cx.id, unique, time, data));
         Ok(records)
     }
 

@@ -172,10 +172,6 @@ impl Part {
         if let Some(error) = entity.core().failure() {
             return PartEnd::Failed(error.clone());
         }
-        // Without an index, the entity could not forget the transaction's key again.
-        let is_conflict = |error: &StoreError| {
-            error.kind() == StoreErrorKind::Superseded && entity.journal.is_indexed()
-        };
         match resolution {
             Resolution::Committed => {
                 debug_assert!(
@@ -199,7 +195,9 @@ impl Part {
             Resolution::Failed(error) if error.is_refused_claim() => {
                 PartEnd::Aborted(AskFault::Store(error))
             }
-            Resolution::Failed(error) if self.is_fenced || is_conflict(&error) => {
+            Resolution::Failed(error)
+                if self.is_fenced || error.kind() == StoreErrorKind::Superseded =>
+            {
                 let fault = AskFault::Store(entity.named(&error));
                 // The store does not say which of the grains is stale, so each finds out for itself.
                 let is_current = match self.as_read().filter(|_| self.prepared.is_none()) {

@@ -20,7 +20,7 @@ use crate::base::rng::Rng;
 use crate::persistence::entity::driver::writes::{WriteNotice, complete, no_key, write_as_owner};
 use crate::persistence::entity::proto::{Epoch, Found, ReminderChanges, is_error, write_size};
 use crate::persistence::epochs::Commit;
-use crate::persistence::journal::{bounded, inspectable, superseded};
+use crate::persistence::journal::{bounded, superseded};
 use crate::persistence::store::{EntityId, Write, WriteOutcome};
 use crate::persistence::unchanged;
 
@@ -61,8 +61,7 @@ impl Part {
 
     fn row_to_check(&self) -> Option<Write> {
         let entity = &self.entity;
-        let can_check = !self.has_key() && entity.journal.is_inspectable();
-        can_check.then(|| entity.core().row().empty_write(entity.id.clone()))
+        (!self.has_key()).then(|| entity.core().row().empty_write(entity.id.clone()))
     }
 
     /// Fails unless each row is as its write expects it.
@@ -73,7 +72,7 @@ impl Part {
         let store = &*self.entity.journal.connect().await?.store;
         let check = |read: Write| async move {
             let EntityId { kind, key } = &read.entity;
-            let rows = bounded(inspectable(store)?.list(kind, key, 1)).await?;
+            let rows = bounded(store.list(kind, key, 1)).await?;
             let is_current = match rows.first().filter(|row| row.key == key) {
                 Some(row) => row.epoch == read.epoch && row.sequence == read.sequence,
                 None => Epoch::new(read.epoch) == Epoch::NO_ROW,
@@ -184,12 +183,10 @@ impl Part {
         self.entity.core().holds_messages(self.step)
     }
 
-    /// Only an indexed store keeps the summary that has the mark.
+    /// Puts a mark in the summary, by which the entity can recognize this write.
     fn mark(&self, write: &mut Write) {
-        if self.entity.journal.is_indexed() {
-            let random = Rng::fresh().next_u64();
-            self.entity.core().mark_part(self.step, write, random);
-        }
+        let random = Rng::fresh().next_u64();
+        self.entity.core().mark_part(self.step, write, random);
     }
 
     /// Returns `Ok` if the prepared write was committed although `error` leaves that open.

@@ -41,10 +41,6 @@ async fn fill(store: &dyn Store, id: &EntityId) -> Checked<[Record; 5]> {
 }
 
 pub(super) async fn check(store: &dyn Store, other: &dyn EntryStore) -> Checked {
-    assert!(
-        store.indexed().is_some(),
-        "an `EntryStore` is also an `IndexedStore`"
-    );
     ranges(store, other).await?;
     removals(store, other).await?;
     pages_match_their_sequence(store, other).await

@@ -89,8 +89,7 @@ async fn check_removal(store: &dyn Store, other: &dyn InspectableStore) -> Check
         3,
         "rows in use remain"
     );
-    if other.read(&empty).await?.is_none() {
-        assert!(activate(store, &empty).await?.epoch > FLOOR);
-    }
+    assert_eq!(other.read(&empty).await?, None, "an empty row is removed");
+    assert!(activate(store, &empty).await?.epoch > FLOOR);
     Ok(())
 }

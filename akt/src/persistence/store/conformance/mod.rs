@@ -22,6 +22,7 @@ type Checked<T = ()> = Result<T, StoreError>;
 
 /// Runs the conformance suite on two connections to the same empty store. It leaves data behind.
 ///
+/// It skips each [feature](super::StoreFeature) that the store reports as unsupported.
 /// The suite cannot tell whether a commit survives a crash of the database.
 ///
 /// # Errors
@@ -42,15 +43,12 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
     records(store).await?;
     Box::pin(projections::check(store, other)).await?;
     Box::pin(transactions::check(store, other)).await?;
-    if let Some(other) = other.indexed() {
-        Box::pin(indexed::check(store, other)).await?;
-    }
-    if let Some(other) = other.inspectable() {
-        Box::pin(inspect::check(store, other)).await?;
-    }
-    if let Some(other) = other.entries() {
-        Box::pin(entries::check(store, other)).await?;
-    }
+
+    Box::pin(indexed::check(store, other)).await?;
+
+    Box::pin(inspect::check(store, other)).await?;
+
+    Box::pin(entries::check(store, other)).await?;
     Box::pin(pages::check(store)).await?;
     arbitrary_bytes(store).await?;
     Box::pin(secondary::check(store, other)).await

@@ -1,4 +1,4 @@
-//! The checks of reads that are limited by size. A store may ignore that limit.
+//! The checks of reads that are limited by size.
 
 use bytes::Bytes;
 
@@ -16,7 +16,7 @@ pub(super) async fn check(store: &dyn Store) -> Checked {
     let all = vec![a.clone(), b.clone(), c, timed.clone()];
     let write = Write {
         events: vec![data; 3],
-        put: all.clone(),
+        put: all,
         ..begin(store, &id, 3).await?
     };
     commit(store, write).await?;
@@ -26,20 +26,15 @@ pub(super) async fn check(store: &dyn Store) -> Checked {
         bytes: 1500,
     };
     let found = numbers(&store.event_page(&id, 0, limit).await?);
-    assert!(
-        found == [1, 2] || found == [1, 2, 3],
-        "a page includes the event that fills it"
-    );
-    let Some(store) = store.indexed() else {
-        return Ok(());
-    };
+    assert_eq!(found, [1, 2], "a page includes the event that fills it");
+
     let entities = [EntityId::new("large pages", "unknown"), id];
     let queries = entities.map(|entity| DueBy { entity, now: 5 });
     let pages = store.due_pages(queries.into(), limit).await?;
-    let is_cut = pages.iter().any(|page| page.are_sends_cut);
+
     let expected = DuePage {
-        records: if is_cut { vec![a, b, timed] } else { all },
-        are_sends_cut: is_cut,
+        records: vec![a, b, timed],
+        are_sends_cut: true,
         are_timed_cut: false,
     };
     assert_eq!(pages, [DuePage::default(), expected]);

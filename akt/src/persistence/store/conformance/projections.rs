@@ -191,20 +191,15 @@ async fn histories(store: &dyn Store) -> Checked {
     write("c", 2, 1).await?;
     write("d", 1, 0).await?;
     let projections = store.projections();
-    if let Some(all) = projections.histories(name, b"", 3).await? {
-        let found: Vec<_> = all.iter().map(|entity| entity.history).collect();
-        assert_eq!(
-            found,
-            [History::Complete, History::Deleted, History::Expired]
-        );
-        let rest = projections.histories(name, b"c", 99).await?;
-        let keys: Vec<_> = rest
-            .into_iter()
-            .flatten()
-            .map(|entity| entity.key)
-            .collect();
-        assert_eq!(keys, ["c", "d"]);
-    }
+    let all = projections.histories(name, b"", 3).await?;
+    let found: Vec<_> = all.iter().map(|entity| entity.history).collect();
+    assert_eq!(
+        found,
+        [History::Complete, History::Deleted, History::Expired]
+    );
+    let rest = projections.histories(name, b"c", 99).await?;
+    let keys: Vec<_> = rest.into_iter().map(|entity| entity.key).collect();
+    assert_eq!(keys, ["c", "d"]);
     save(store, name, 1, Delete).await?;
     Ok(())
 }

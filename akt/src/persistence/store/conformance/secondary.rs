@@ -16,7 +16,7 @@ use crate::persistence::store::WriteOutcome::{Committed, Conflict};
 use crate::persistence::store::{
     EntityId, FillOutcome, FillValue, INDEX_VALUE_BYTES, IndexChange, IndexFill, IndexId,
     IndexScan, IndexState, IndexUpdate, ScannedIndex, SecondaryIndexStore, Snapshot, Store,
-    ValueRange, Write,
+    StoreFeature, ValueRange, Write,
 };
 
 const BUILD: u64 = 1;
@@ -126,12 +126,15 @@ impl Subject<'_> {
 }
 
 pub(super) async fn check(store: &dyn Store, other: &dyn Store) -> Checked {
-    let Some(indexes) = other.secondary_indexes() else {
-        return Ok(());
-    };
+    match other.indexes("index incomplete").await {
+        Err(error) if error.unsupported_feature() == Some(StoreFeature::SecondaryIndexes) => {
+            return Ok(());
+        }
+        indexes => assert_eq!(indexes?, []),
+    }
     let subject = |kind: &'static str| Subject {
         store,
-        indexes,
+        indexes: other,
         id: IndexId::new(kind, "it's \"é\"; --"),
     };
     // First, because a store may create its tables with the first index.

@@ -3,9 +3,8 @@
 use futures_util::future::try_join;
 
 use super::{Checked, activate, begin, record, snapshot};
-use crate::actor::StoreErrorKind;
 use crate::persistence::store::WriteOutcome::{Committed, Conflict};
-use crate::persistence::store::{EntityId, Store, Write};
+use crate::persistence::store::{EntityId, Store, StoreFeature, Write};
 
 /// The number of races between a commit and an activation.
 const RACES: usize = 20;
@@ -43,7 +42,9 @@ pub(super) async fn check(store: &dyn Store, other: &dyn Store) -> Checked {
         vec![change(store, &d).await?, Write::new(id("absent"), 1, 0)],
     ];
     let outcomes = match store.commit_transactions(transactions).await {
-        Err(error) if error.kind() == StoreErrorKind::Config => return Ok(()),
+        Err(error) if error.unsupported_feature() == Some(StoreFeature::Transactions) => {
+            return Ok(());
+        }
         outcomes => outcomes?,
     };
     assert_eq!(outcomes, [Conflict, Committed, Committed, Conflict]);

@@ -17,9 +17,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::{
-    Activation, Claimed, ENTRY_PREFIX, EntityId, EntryStore, Event, IndexedStore, InspectableStore,
-    PageLimit, ProjectionStore, Record, SliceRange, Store, StoreFuture, StoredProjection, Write,
-    WriteOutcome,
+    Activation, Claimed, ENTRY_PREFIX, EntityId, Event, PageLimit, ProjectionStore, Record,
+    SliceRange, Store, StoreFeature, StoreFuture, StoredProjection, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{POSTGRES_POOL_SIZE, STORE_BATCH_BYTES};
@@ -394,6 +393,14 @@ impl Store for MemoryStore {
         }
     }
 
+    fn commit_group(&self, _: &[Write]) -> u64 {
+        0
+    }
+
+    fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
+
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         let raised = self.run(move |data| {
             let activate = |id: &EntityId| {
@@ -452,15 +459,6 @@ impl Store for MemoryStore {
         })
     }
 
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.event_page(entity, after, PageLimit::of_count(limit))
-    }
-
     fn event_page<'a>(
         &'a self,
         entity: &'a EntityId,
@@ -496,20 +494,12 @@ impl Store for MemoryStore {
         })
     }
 
-    fn entries(&self) -> Option<&dyn EntryStore> {
-        Some(self)
+    fn erase<'a>(&'a self, _: &'a EntityId) -> StoreFuture<'a, ()> {
+        Box::pin(async { Err(StoreError::unsupported(StoreFeature::Erasure)) })
     }
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
-    }
-
-    fn inspectable(&self) -> Option<&dyn InspectableStore> {
-        Some(self)
-    }
-
-    fn indexed(&self) -> Option<&dyn IndexedStore> {
-        Some(self)
     }
 
     fn due<'a>(
@@ -526,10 +516,6 @@ impl Store for MemoryStore {
                 .cloned()
                 .collect()
         })
-    }
-
-    fn secondary_indexes(&self) -> Option<&dyn super::SecondaryIndexStore> {
-        Some(self)
     }
 
     fn claim<'a>(

@@ -1,18 +1,17 @@
 //! The offsets of the in-memory store.
 
 use super::{Data, MemoryStore, Stored};
-use crate::actor::{StoreError, StoreErrorKind};
+use crate::actor::StoreError;
 use crate::persistence::journal::unavailable;
 use crate::persistence::store::projections::TIMELINE_CHANGED;
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, EntityId, History, Positions, ProjectionChange, ProjectionStore,
-    ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value,
-    positions,
+    ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFeature, StoreFuture, StoredProjection,
+    Value, positions,
 };
 
 fn no_sql<'a, T>() -> StoreFuture<'a, T> {
-    let detail = "the memory store has no SQL; use SQLite or PostgreSQL";
-    Box::pin(async move { Err(StoreError::new(StoreErrorKind::Config, detail)) })
+    Box::pin(async { Err(StoreError::unsupported(StoreFeature::Sql)) })
 }
 
 impl Data {
@@ -98,10 +97,6 @@ impl ProjectionStore for MemoryStore {
         })
     }
 
-    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
-        self.save_on_timeline(write, None)
-    }
-
     fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
         self.query(|data| Some(data.timeline))
     }
@@ -150,7 +145,7 @@ impl ProjectionStore for MemoryStore {
         kind: &'a str,
         from: &'a [u8],
         limit: usize,
-    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+    ) -> StoreFuture<'a, Vec<EntityHistory>> {
         self.run(move |data| {
             let later = data.entities.range(EntityId::new(kind, from.to_vec())..);
             let entities = later.take_while(|(id, _)| *id.kind == *kind).take(limit);
@@ -158,7 +153,7 @@ impl ProjectionStore for MemoryStore {
                 key: id.key.clone(),
                 history: data.history(id, stored),
             };
-            Some(entities.map(entity).collect())
+            entities.map(entity).collect()
         })
     }
 

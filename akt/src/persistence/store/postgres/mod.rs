@@ -62,8 +62,8 @@ use self::slices::LockedSlices;
 use self::vacuum::VacuumCheck;
 use super::schema::{Schema, Script};
 use super::{
-    Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
-    ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, Write, WriteOutcome, int,
+    Activation, Claimed, EntityId, Event, PageLimit, ProjectionStore, Record, SliceRange, Snapshot,
+    Store, StoreFeature, StoreFuture, Write, WriteOutcome, int,
 };
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
@@ -310,6 +310,10 @@ impl Store for PostgresStore {
         })
     }
 
+    fn commit_group(&self, _: &[Write]) -> u64 {
+        0
+    }
+
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         // This returns little, because the server cannot commit while a paused client leaves a
         // large result unread.
@@ -382,15 +386,6 @@ impl Store for PostgresStore {
         })
     }
 
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.event_page(entity, after, PageLimit::of_count(limit))
-    }
-
     fn event_page<'a>(
         &'a self,
         entity: &'a EntityId,
@@ -444,20 +439,12 @@ impl Store for PostgresStore {
         })
     }
 
-    fn entries(&self) -> Option<&dyn EntryStore> {
-        Some(self)
+    fn erase<'a>(&'a self, _: &'a EntityId) -> StoreFuture<'a, ()> {
+        Box::pin(async { Err(StoreError::unsupported(StoreFeature::Erasure)) })
     }
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
-    }
-
-    fn inspectable(&self) -> Option<&dyn InspectableStore> {
-        Some(self)
-    }
-
-    fn indexed(&self) -> Option<&dyn IndexedStore> {
-        Some(self)
     }
 
     fn due<'a>(
@@ -478,10 +465,6 @@ impl Store for PostgresStore {
                 .await?;
             Ok(rows.iter().map(record).collect())
         })
-    }
-
-    fn secondary_indexes(&self) -> Option<&dyn super::SecondaryIndexStore> {
-        Some(self)
     }
 
     fn claim<'a>(

@@ -61,10 +61,6 @@ impl ProjectionStore for PostgresStore {
         })
     }
 
-    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
-        self.save_on_timeline(write, None)
-    }
-
     fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
         Box::pin(async move {
             let rows = self.readers.query(SELECT_TIMELINE, &[]).await?;
@@ -140,17 +136,16 @@ impl ProjectionStore for PostgresStore {
         kind: &'a str,
         from: &'a [u8],
         limit: usize,
-    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+    ) -> StoreFuture<'a, Vec<EntityHistory>> {
         Box::pin(async move {
             let entity = |row: Row| EntityHistory {
                 key: bytes(&row, 0),
                 history: History::from_code(number(&row, 1)),
             };
             let parameters: [&(dyn ToSql + Sync); _] = [&ERASURE_RECORD, &kind, &from, &int(limit)];
-            let entities = self
-                .readers
-                .query_map(SELECT_HISTORIES, &parameters, entity);
-            entities.await.map(Some)
+            self.readers
+                .query_map(SELECT_HISTORIES, &parameters, entity)
+                .await
         })
     }
 

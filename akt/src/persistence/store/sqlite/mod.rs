@@ -26,8 +26,8 @@ use tokio::sync::Mutex;
 use self::open_file::OpenFile;
 use super::schema::{Schema, Script};
 use super::{
-    Activation, Claimed, EntityId, EntryStore, Event, IndexedStore, InspectableStore, PageLimit,
-    ProjectionStore, Record, SliceRange, Store, StoreFuture, Write, WriteOutcome,
+    Activation, Claimed, EntityId, Event, PageLimit, ProjectionStore, Record, SliceRange, Store,
+    StoreFeature, StoreFuture, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
@@ -276,6 +276,18 @@ impl Store for SqliteStore {
         self.id
     }
 
+    fn concurrent_commits(&self) -> usize {
+        1
+    }
+
+    fn commit_group(&self, _: &[Write]) -> u64 {
+        0
+    }
+
+    fn server_time(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
+
     fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
         self.raise(move |db| {
             entities
@@ -294,15 +306,6 @@ impl Store for SqliteStore {
         transactions: Vec<Vec<Write>>,
     ) -> StoreFuture<'_, Vec<WriteOutcome>> {
         self.write(move |db| queries::commit_transactions(db, transactions))
-    }
-
-    fn events<'a>(
-        &'a self,
-        entity: &'a EntityId,
-        after: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Vec<Event>> {
-        self.event_page(entity, after, PageLimit::of_count(limit))
     }
 
     fn event_page<'a>(
@@ -326,20 +329,12 @@ impl Store for SqliteStore {
         self.read(move |db| queries::slice_events(db, &kind, &ranges, limit))
     }
 
-    fn entries(&self) -> Option<&dyn EntryStore> {
-        Some(self)
+    fn erase<'a>(&'a self, _: &'a EntityId) -> StoreFuture<'a, ()> {
+        Box::pin(async { Err(StoreError::unsupported(StoreFeature::Erasure)) })
     }
 
     fn projections(&self) -> &dyn ProjectionStore {
         self
-    }
-
-    fn inspectable(&self) -> Option<&dyn InspectableStore> {
-        Some(self)
-    }
-
-    fn indexed(&self) -> Option<&dyn IndexedStore> {
-        Some(self)
     }
 
     fn due<'a>(
@@ -350,10 +345,6 @@ impl Store for SqliteStore {
     ) -> StoreFuture<'a, Vec<Record>> {
         let entity = entity.clone();
         self.read(move |db| queries::due(db, &entity, now, limit))
-    }
-
-    fn secondary_indexes(&self) -> Option<&dyn super::SecondaryIndexStore> {
-        Some(self)
     }
 
     fn claim<'a>(

@@ -25,7 +25,15 @@ impl ProjectionStore for SqliteStore {
         self.read(move |db| load(&*db.unchecked_transaction()?, name.as_deref()))
     }
 
-    fn save(&self, write: ProjectionWrite) -> StoreFuture<'_, SaveOutcome> {
+    fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    fn save_on_timeline(
+        &self,
+        write: ProjectionWrite,
+        _: Option<u64>,
+    ) -> StoreFuture<'_, SaveOutcome> {
         blocking(&self.writer, move |writer| {
             let transaction = writer.begin()?;
             let outcome = save(&transaction, &write).map_err(failed)?;
@@ -75,7 +83,7 @@ impl ProjectionStore for SqliteStore {
         kind: &'a str,
         from: &'a [u8],
         limit: usize,
-    ) -> StoreFuture<'a, Option<Vec<EntityHistory>>> {
+    ) -> StoreFuture<'a, Vec<EntityHistory>> {
         let kind = kind.to_owned();
         let from = from.to_vec();
         self.read(move |db| {
@@ -87,7 +95,7 @@ impl ProjectionStore for SqliteStore {
             };
             let mut select = db.prepare_cached(SELECT_HISTORIES)?;
             let entities = select.query_map((ERASURE_RECORD, kind, from, int(limit)), entity)?;
-            entities.collect::<Result<_>>().map(Some)
+            entities.collect()
         })
     }
 

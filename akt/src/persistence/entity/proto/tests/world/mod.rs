@@ -380,7 +380,6 @@ impl World {
                 let cx = Context {
                     id: &self.id,
                     options: &DurableOptions::DEFAULT,
-                    is_indexed: true,
                     expires_keys: false,
                     now: 0,
                 };
