@@ -28,6 +28,7 @@ mod migrate;
 mod monitor;
 mod needs;
 mod operation;
+mod polls;
 mod projections;
 mod query;
 mod records;

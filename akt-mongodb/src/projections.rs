@@ -4,6 +4,8 @@
 //! [guard](crate::guards). So once [`Backend::wait_for_writers`] has returned, no deletion can
 //! commit that has missed an earlier creation or rewind.
 
+use std::collections::BTreeMap;
+
 use akt::persistence::StoreError;
 use akt::persistence::StoreErrorKind::OutcomeUnknown;
 use akt::persistence::store::STORE_TIMEOUT;
@@ -23,7 +25,7 @@ use crate::backend::Backend;
 use crate::error::{DUPLICATE_KEY, code, corrupt, invalid, read_error, write_error};
 use crate::guards::Round;
 use crate::layout::{self, binary, int};
-use crate::query::{Documents, Query, current, run_concurrently};
+use crate::query::{Documents, QUERY_IDS, Query, current, run_concurrently};
 
 /// The creations and rewinds of a kind's projections, and the first round that followed them.
 pub(crate) struct Starts {
@@ -65,7 +67,7 @@ impl Backend {
         self.database.collection(layout::PROJECTIONS)
     }
 
-    async fn find_projections(
+    pub(crate) async fn find_projections(
         &self,
         filter: Document,
     ) -> Result<Vec<StoredProjection>, StoreError> {
@@ -228,32 +230,51 @@ impl Backend {
             history,
         })
     }
-}
 
-impl ProjectionStore for Backend {
-    fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
-        let query = Query::ids(
-            (0..SLICES)
-                .map(|slice| layout::head_id(kind, slice))
-                .collect(),
-        );
-        Box::pin(async move {
-            let mut session = self.causal_session().await?;
-            let read = self.fetch_in(&mut session, query);
-            let found = self.flush_if_slow(read).await?;
-            let mut heads = [0; SLICES as usize];
-            for document in found {
-                let slice =
-                    usize::try_from(layout::number(&document, "slice")?).unwrap_or(usize::MAX);
-                *heads.get_mut(slice).ok_or_else(|| corrupt("slice"))? =
-                    layout::number(&document, "position")?;
-            }
-            // A head that went back would look like a restore. See `note_read` for unchanged ones.
+    /// Reads the heads of `kinds`, with one query for every 32.
+    pub(crate) async fn heads_of<'a>(
+        &self,
+        kinds: &[&'a str],
+    ) -> Result<BTreeMap<&'a str, Positions>, StoreError> {
+        let mut all: BTreeMap<_, Positions> = kinds.iter().map(|kind| (*kind, [0; _])).collect();
+        let mut slices = BTreeMap::new();
+        for &kind in kinds {
+            slices.extend((0..SLICES).map(|slice| (layout::head_id(kind, slice), (kind, slice))));
+        }
+        if slices.is_empty() {
+            return Ok(all);
+        }
+
+        let mut session = self.causal_session().await?;
+        let ids: Vec<_> = slices.keys().cloned().collect();
+        let mut found = Vec::new();
+        for ids in ids.chunks(QUERY_IDS) {
+            let read = self.fetch_in(&mut session, Query::ids(ids.to_vec()));
+            found.extend(self.flush_if_slow(read).await?);
+        }
+        for document in found {
+            let head = slices
+                .get(layout::text(&document, "_id")?)
+                .and_then(|&(kind, slice)| all.get_mut(kind)?.get_mut(usize::from(slice)));
+            *head.ok_or_else(|| corrupt("_id"))? = layout::number(&document, "position")?;
+        }
+
+        // A head that went back would look like a restore. See `note_read` for unchanged ones.
+        for (&kind, &heads) in &all {
             let previous = self.shared.heads.lock().insert(kind.to_owned(), heads);
             if previous != Some(heads) {
                 self.note_seen(session.operation_time());
             }
-            Ok(heads)
+        }
+        Ok(all)
+    }
+}
+
+impl ProjectionStore for Backend {
+    fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
+        Box::pin(async move {
+            let heads = self.heads_of(&[kind]).await?.remove(kind);
+            Ok(heads.unwrap_or([0; _]))
         })
     }
 

@@ -2,20 +2,23 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use akt::persistence::StoreError;
 use akt::persistence::store::{
-    Activation, Claimed, DueBy, DuePage, EntityHistory, EntityId, EntryStore, Event, FillOutcome,
-    IndexFill, IndexId, IndexScan, IndexedStore, InspectableStore, KindUsage, ListedEntity, Loaded,
-    PageLimit, Positions, ProjectionStore, ProjectionWrite, RangeRemoval, Record, RecordId,
-    RecordPage, RecordRange, SaveOutcome, ScannedIndex, SecondaryIndexStore, SliceRange, Statement,
-    Store, StoreFeature, StoreFuture, StoredIndex, StoredProjection, Value, Write, WriteOutcome,
+    Activation, Claim, Claimed, DueBy, DuePage, EntityHistory, EntityId, EntryStore, Event,
+    FillOutcome, IndexFill, IndexId, IndexScan, IndexedStore, InspectableStore, KindUsage,
+    ListedEntity, Loaded, LogSync, PageLimit, PollRead, PollResult, Positions, ProjectionStore,
+    ProjectionWrite, RangeRemoval, Record, RecordId, RecordPage, RecordRange, SaveOutcome,
+    ScannedIndex, SecondaryIndexStore, SliceRange, Statement, Store, StoreFeature, StoreFuture,
+    StoreProfile, StoredIndex, StoredProjection, Value, Write, WriteOutcome,
 };
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::backend::Backend;
 use crate::commit::only_shard;
+use crate::error::unavailable;
 use crate::layout;
 use crate::needs::Needs;
 use crate::operation::Effect::{self, Commits, Repeatable, Writes};
@@ -23,6 +26,9 @@ use crate::operation::Operations;
 
 /// Each of these batches runs one transaction for each shard.
 const CONCURRENT_COMMITS: usize = 4;
+
+/// A shard that is going down must not delay the reads that do not need it, such as a node's health check.
+const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A store in a MongoDB database. Clones share their connections.
 ///
@@ -107,6 +113,24 @@ impl Store for MongoStore {
         self.backend.id
     }
 
+    fn profile(&self) -> StoreProfile {
+        StoreProfile::remote()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn poll(&self, reads: Vec<PollRead>) -> StoreFuture<'_, Vec<PollResult>> {
+        let poll = self.run(Needs::AllShards, Repeatable, move |backend| async move {
+            backend.poll(&reads).await
+        });
+        Box::pin(async move {
+            let result = tokio::time::timeout(POLL_TIMEOUT, poll).await;
+            result.map_err(|_| unavailable("a MongoDB shard is slow to respond"))?
+        })
+    }
+
     fn concurrent_commits(&self) -> usize {
         CONCURRENT_COMMITS
     }
@@ -124,7 +148,7 @@ impl Store for MongoStore {
         })
     }
 
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+    fn activate(&self, entities: Vec<EntityId>, _: LogSync) -> StoreFuture<'_, Vec<Activation>> {
         let needs = Needs::activations(&entities);
         self.run(needs, Repeatable, move |backend| async move {
             backend.activate_all(entities).await
@@ -188,13 +212,14 @@ impl Store for MongoStore {
         })
     }
 
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
+    fn claim<'a>(&'a self, claim: Claim<'a>) -> StoreFuture<'a, Claimed> {
+        let Claim {
+            kind,
+            now,
+            until,
+            limit,
+            ..
+        } = claim;
         let needs = Needs::Reachable(self.backend.routes());
         let kind = kind.to_owned();
         self.run(needs, Writes, move |backend| async move {

@@ -12,6 +12,11 @@ pub trait Hooks: Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
+    /// Replaces [`Store::profile`].
+    fn profile(&self, inner: &dyn Store) -> StoreProfile {
+        inner.profile()
+    }
+
     /// Replaces [`Store::server_time`].
     fn server_time<'a>(&'a self, inner: &'a dyn Store) -> StoreFuture<'a, Option<u64>> {
         inner.server_time()
@@ -84,6 +89,14 @@ impl Store for Wrapper {
         self.inner.id()
     }
 
+    fn profile(&self) -> StoreProfile {
+        self.hooks.profile(&*self.inner)
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        self.inner.warnings()
+    }
+
     fn concurrent_commits(&self) -> usize {
         self.inner.concurrent_commits()
     }
@@ -112,11 +125,12 @@ impl Store for Wrapper {
 
     forward! {
         std::convert::identity;
-        fn activate<'a>(entities: Vec<EntityId>) -> Vec<Activation>;
+        fn poll<'a>(reads: Vec<PollRead>) -> Vec<PollResult>;
+        fn activate<'a>(entities: Vec<EntityId>, sync: LogSync) -> Vec<Activation>;
         fn event_page<'a>(entity: &'a EntityId, after: u64, limit: PageLimit) -> Vec<Event>;
         fn slice_events<'a>(kind: &'a str, ranges: &'a [SliceRange], limit: usize) -> Vec<Event>;
         fn due<'a>(entity: &'a EntityId, now: u64, limit: usize) -> Vec<Record>;
-        fn claim<'a>(kind: &'a str, now: u64, until: u64, limit: usize) -> Claimed;
+        fn claim<'a>(claim: Claim<'a>) -> Claimed;
         fn erase<'a>(entity: &'a EntityId) -> ();
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use akt::persistence::encryption::{KeyStore, StoredKey};
 use akt::persistence::store::{
-    EntityId, IndexedStore, Record, RecordId, Store, Write, WriteOutcome,
+    EntityId, IndexedStore, LogSync, Record, RecordId, Store, Write, WriteOutcome,
 };
 use akt_mongodb::{MongoKeyStore, MongoStore};
 use futures_util::future::try_join_all;
@@ -111,7 +111,11 @@ async fn write_conflicts_without_the_record_that_it_depends_on() {
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
     let begin = async |key: &'static str| {
         let id = EntityId::new("dependent", key);
-        let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+        let row = store
+            .activate(vec![id.clone()], LogSync::Awaited)
+            .await
+            .unwrap()
+            .remove(0);
         Write::new(id, row.epoch, row.sequence)
     };
     let mut first = begin("a").await;

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use akt::persistence::store::{DueBy, EntityId, IndexedStore, Record, Store, Write, WriteOutcome};
+use akt::persistence::store::{
+    DueBy, EntityId, IndexedStore, LogSync, Record, Store, Write, WriteOutcome,
+};
 use akt_mongodb::MongoStore;
 use bytes::Bytes;
 
@@ -30,7 +32,10 @@ async fn hosts_read_different_pages_of_a_backlog_and_miss_no_task() {
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
     let owner = EntityId::new("akt.expiry", "Account");
     let writer = EntityId::new("Account", "writer");
-    store.activate(vec![writer.clone()]).await.unwrap();
+    store
+        .activate(vec![writer.clone()], LogSync::Awaited)
+        .await
+        .unwrap();
     let mut write = Write::new(writer, 1, 0);
     write.put = (0..TASKS).map(|number| task(&owner, number)).collect();
     let outcomes = store.commit(vec![write]).await.unwrap();

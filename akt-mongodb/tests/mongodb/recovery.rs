@@ -3,7 +3,7 @@
 use std::pin::pin;
 
 use akt::persistence::StoreErrorKind;
-use akt::persistence::store::{EntityId, Store, Write, WriteOutcome};
+use akt::persistence::store::{Claim, EntityId, LogSync, Store, Write, WriteOutcome};
 use akt_mongodb::MongoStore;
 use futures_util::future::select;
 use mongodb::bson::{Document, doc};
@@ -20,10 +20,13 @@ async fn dropped_index_is_created_again() {
     MongoStore::connect(&set.url("akt")).await.unwrap();
     data.drop_index("wake").await.unwrap();
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
-    store.claim("kind", 0, 0, 1).await.unwrap();
+    store.claim(Claim::new("kind", 0, 0, 1)).await.unwrap();
 
     data.drop_index("wake").await.unwrap();
-    retry("the index", async || store.claim("kind", 0, 0, 1).await).await;
+    retry("the index", async || {
+        store.claim(Claim::new("kind", 0, 0, 1)).await
+    })
+    .await;
 }
 
 #[tokio::test]
@@ -64,9 +67,13 @@ async fn canceled_load_does_not_supersede_its_successor() {
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
     let entity = EntityId::new("kind", "key");
     let delayed = server.delay_next("bulkWrite", 1000).await;
-    select(store.activate(vec![entity.clone()]), pin!(delayed)).await;
+    select(
+        store.activate(vec![entity.clone()], LogSync::Awaited),
+        pin!(delayed),
+    )
+    .await;
     let row = store
-        .activate(vec![entity.clone()])
+        .activate(vec![entity.clone()], LogSync::Awaited)
         .await
         .unwrap()
         .remove(0);

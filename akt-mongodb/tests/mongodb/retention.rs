@@ -1,7 +1,8 @@
 //! The deletion of events.
 
 use akt::persistence::store::{
-    EntityId, ProjectionChange, ProjectionWrite, SLICES, SliceRange, Store, Write, WriteOutcome,
+    EntityId, LogSync, ProjectionChange, ProjectionWrite, SLICES, SliceRange, Store, Write,
+    WriteOutcome,
 };
 use akt_mongodb::MongoStore;
 use bytes::Bytes;
@@ -24,7 +25,10 @@ async fn commit(store: &dyn Store, write: Write) {
 
 /// Stores `count` events, and returns a write that deletes all but the last.
 async fn append(store: &dyn Store, count: u16) -> Write {
-    store.activate(vec![entity()]).await.unwrap();
+    store
+        .activate(vec![entity()], LogSync::Awaited)
+        .await
+        .unwrap();
     let mut write = Write::new(entity(), 1, 0);
     write.events = vec![Bytes::new(); usize::from(count)];
     write.last_event = u64::from(count);

@@ -2,9 +2,9 @@
 
 use akt::persistence::encryption::{KeyStore, StoredKey};
 use akt::persistence::store::{
-    DueBy, EntityId, IndexChange, IndexId, IndexScan, IndexState, IndexUpdate, Positions,
-    ProjectionChange, ProjectionWrite, Record, SLICES, SaveOutcome, SliceRange, Snapshot, Store,
-    ValueRange, Write, WriteOutcome,
+    Claim, DueBy, EntityId, IndexChange, IndexId, IndexScan, IndexState, IndexUpdate, LogSync,
+    Positions, ProjectionChange, ProjectionWrite, Record, SLICES, SaveOutcome, SliceRange,
+    Snapshot, Store, ValueRange, Write, WriteOutcome,
 };
 use bytes::Bytes;
 
@@ -59,7 +59,10 @@ fn data_key() -> StoredKey {
 
 /// Activates an entity, and returns a write that claims the one unique value.
 async fn claim(store: &dyn Store, entity: EntityId) -> Write {
-    let found = store.activate(vec![entity.clone()]).await.unwrap();
+    let found = store
+        .activate(vec![entity.clone()], LogSync::Awaited)
+        .await
+        .unwrap();
     let mut write = Write::new(entity, found[0].epoch, found[0].sequence);
     write.snapshot = Some(snapshot());
     write.events = vec!["one".into(), "two".into(), "three".into()];
@@ -141,7 +144,10 @@ pub async fn check(store: &dyn Store, keys: &dyn KeyStore) {
         now: DUE,
     };
     assert_eq!(store.due_in_order(vec![due], 9).await.unwrap(), calls());
-    assert_eq!(store.claim(KIND, 0, 1, 9).await.unwrap().next, Some(DUE));
+    assert_eq!(
+        store.claim(Claim::new(KIND, 0, 1, 9)).await.unwrap().next,
+        Some(DUE)
+    );
 
     let projections = store.projections();
     assert_eq!(projections.heads(KIND).await.unwrap(), positions(3));

@@ -6,7 +6,7 @@
 use std::fs;
 use std::time::{Duration, Instant};
 
-use akt::persistence::store::{EntityId, Store, Write, WriteOutcome};
+use akt::persistence::store::{EntityId, LogSync, Store, Write, WriteOutcome};
 use bytes::Bytes;
 
 use crate::world::pass;
@@ -68,7 +68,10 @@ pub async fn per_event(store: &dyn Store, pids: &[u32]) -> Duration {
         .collect();
     let mut writes = Vec::new();
     for batch in entities.chunks(BATCH) {
-        let activations = store.activate(batch.to_vec()).await.unwrap();
+        let activations = store
+            .activate(batch.to_vec(), LogSync::Awaited)
+            .await
+            .unwrap();
         for (entity, found) in batch.iter().zip(activations) {
             let mut write = Write::new(entity.clone(), found.epoch, found.sequence);
             write.events.push(Bytes::from_static(EVENT));

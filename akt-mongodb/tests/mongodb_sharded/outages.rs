@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::time::Duration;
 
 use akt::Node;
-use akt::persistence::store::{EntityId, InspectableStore, SLICES, Store, Write};
+use akt::persistence::store::{Claim, EntityId, InspectableStore, LogSync, SLICES, Store, Write};
 use akt::prelude::*;
 use akt_mongodb::{MongoKeyStore, MongoStore};
 use futures_util::future::{join, join_all, select};
@@ -203,7 +203,10 @@ async fn check_paused_shards(is_encrypted: bool) {
         join(pause, bank.check_writes(&healthy, &all_but(&healthy))).await;
         assert_eq!(order.payments().await.unwrap(), payments + 1);
         // This is how an idle node checks that its store responds.
-        bank.store.claim("akt.probe", 0, 0, 1).await.unwrap();
+        bank.store
+            .claim(Claim::new("akt.probe", 0, 0, 1))
+            .await
+            .unwrap();
         shard.members[0].resume();
         expected += i64::from(WRITES);
         assert_eq!(bank.total().await, expected);
@@ -241,7 +244,11 @@ async fn shard_that_pauses_in_a_transaction_blocks_only_its_documents() {
         };
         let (mut others, healthy): (Vec<_>, Vec<_>) = half.iter().copied().partition(is_locked);
         others.push(keys[1]);
-        let rows = bank.store.activate(entities.to_vec()).await.unwrap();
+        let rows = bank
+            .store
+            .activate(entities.to_vec(), LogSync::Awaited)
+            .await
+            .unwrap();
         let mut writes = Vec::new();
         for (entity, row) in entities.into_iter().zip(rows) {
             let mut write = Write::new(entity, row.epoch, row.sequence);

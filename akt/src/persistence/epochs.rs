@@ -26,43 +26,23 @@ use std::sync::Arc;
 
 use super::StoreError;
 use super::batch::Batcher;
-use super::store::{EntityId, StoreFuture};
-
-tokio::task_local! {
-    /// Unlike a parameter, it passes through stores that wrap others. Custom stores ignore it.
-    static COMMIT: Commit;
-}
-
-/// Whether the store must sync a new epoch before it returns.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Commit {
-    Awaited,
-    Deferred,
-}
-
-/// Returns `true` if the running `activate` or `load` need not wait for its commit.
-pub(super) fn may_defer() -> bool {
-    matches!(COMMIT.try_with(|commit| *commit), Ok(Commit::Deferred))
-}
+use super::store::{Activation, EntityId, LogSync, Store, StoreFuture};
 
 #[derive(Clone)]
 pub(super) struct Raise {
     entity: EntityId,
-    commit: Commit,
+    sync: LogSync,
 }
 
-/// Runs `operation` for a batch, which is deferred only if all of its requests allow that.
-pub(super) fn raise_all<'a, T: Send + 'a>(
-    raises: Vec<Raise>,
-    operation: impl FnOnce(Vec<EntityId>) -> StoreFuture<'a, Vec<T>> + Send + 'a,
-) -> StoreFuture<'a, Vec<T>> {
-    let commit = if raises.iter().all(|raise| raise.commit == Commit::Deferred) {
-        Commit::Deferred
+/// Activates a batch, which is deferred only if all of its requests allow that.
+pub(super) fn raise_all(store: &dyn Store, raises: Vec<Raise>) -> StoreFuture<'_, Vec<Activation>> {
+    let sync = if raises.iter().all(|raise| raise.sync == LogSync::Deferred) {
+        LogSync::Deferred
     } else {
-        Commit::Awaited
+        LogSync::Awaited
     };
     let entities = raises.into_iter().map(|raise| raise.entity).collect();
-    Box::pin(COMMIT.scope(commit, async move { operation(entities).await }))
+    store.activate(entities, sync)
 }
 
 /// One queue for both kinds of commit, so that neither overtakes the other.
@@ -71,17 +51,17 @@ pub(super) struct Raises<T>(pub(super) Arc<Batcher<Raise, T>>);
 impl<T: Send + 'static> Raises<T> {
     /// Raises an epoch, and waits until it is durable.
     pub(super) async fn raise(&self, entity: &EntityId) -> Result<T, StoreError> {
-        self.raise_with(entity, Commit::Awaited).await
+        self.raise_with(entity, LogSync::Awaited).await
     }
 
     pub(super) async fn raise_with(
         &self,
         entity: &EntityId,
-        commit: Commit,
+        sync: LogSync,
     ) -> Result<T, StoreError> {
         let raise = Raise {
             entity: entity.clone(),
-            commit,
+            sync,
         };
         self.0.submit(entity.clone(), raise, 0).await
     }

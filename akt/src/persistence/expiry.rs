@@ -16,8 +16,8 @@ use super::journal::{Journal, bounded, millis, unix_millis};
 use super::key_record::{Retention, latest_key, remove_keys};
 use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
-use super::store::{DueBy, EntityId, IndexedStore, Record, RecordId};
-use super::{FailedCall, StoreError, StoreErrorKind, generations, polling};
+use super::store::{Claim, DueBy, EntityId, IndexedStore, Record, RecordId};
+use super::{FailedCall, StoreError, StoreErrorKind, generations};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
 use crate::dispatch::task;
 use crate::system::ActorSystem;
@@ -194,8 +194,8 @@ async fn run(journal: &Journal, system: &ActorSystem) {
 async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
     let store = &*journal.connect().await?.store;
     let until = now + millis(EXPIRY_CLAIM);
-    let claim = bounded(store.claim(KIND, now, until, STORE_PAGE));
-    let claimed = polling::merged(journal.poll_slack(), claim).await?;
+    let claim = Claim::new(KIND, now, until, STORE_PAGE);
+    let claimed = journal.poll_claim(journal.poll_slack(), claim).await?;
     let mut kinds = claimed.keys;
     kinds.sort();
     kinds.dedup();

@@ -17,9 +17,9 @@ use super::journal::{Journal, bounded, millis, unix_millis};
 use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
 use super::store::{
-    ENTRY_PREFIX, EntityId, EntryStore, PageLimit, RangeRemoval, Record, RecordRange,
+    Claim, ENTRY_PREFIX, EntityId, EntryStore, PageLimit, RangeRemoval, Record, RecordRange,
 };
-use super::{Store, StoreError, polling};
+use super::{Store, StoreError};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, STORE_PAGE};
 use crate::system::ActorSystem;
 
@@ -109,8 +109,8 @@ async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
     // Only names matter here, and they are not encrypted.
     let store = &*journal.connect().await?.unencrypted;
 
-    let claim = bounded(store.claim(KIND, now, now + millis(EXPIRY_CLAIM), STORE_PAGE));
-    let claimed = polling::merged(journal.poll_slack(), claim).await?;
+    let claim = Claim::new(KIND, now, now + millis(EXPIRY_CLAIM), STORE_PAGE);
+    let claimed = journal.poll_claim(journal.poll_slack(), claim).await?;
     let mut kinds = claimed.keys;
     kinds.sort();
     kinds.dedup();

@@ -14,14 +14,15 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 
 use super::batch::{Batcher, Concurrency};
 use super::entity::transaction::{CommitQueue, Part, Resolution};
-use super::epochs::{Raise, Raises, raise_all};
+use super::epochs::{Raises, raise_all};
 use super::identity::actor_fields::RecordedTypes;
 use super::identity::actor_names::RenameChecks;
+use super::polling::Poller;
 use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
-    Activation, DueBy, DuePage, EntityId, Loaded, PageLimit, Record, RecordId, StoreFuture, Write,
-    WriteOutcome,
+    Activation, Claim, DueBy, DuePage, EntityId, Loaded, PageLimit, Record, RecordId, StoreFuture,
+    Write, WriteOutcome,
 };
 use super::task::TaskEvent;
 use super::task_failure::Policy;
@@ -73,10 +74,10 @@ pub(crate) struct Connection {
     pub(super) activations: Raises<Activation>,
     pub(super) writes: Arc<Batcher<Write, WriteOutcome>>,
     pub(super) transactions: Arc<Batcher<Vec<Write>, WriteOutcome>>,
-
     pub(super) loads: Arc<Batcher<EntityId, Option<Loaded>>>,
     lookups: Arc<Batcher<Vec<RecordId>, Vec<Record>>>,
     due_reads: Arc<Batcher<DueBy, DuePage>>,
+    poller: Option<Poller>,
 }
 
 impl Connection {
@@ -101,10 +102,6 @@ impl Connection {
         let share = STORE_BATCH_BYTES / DUE_READS;
         self.due_reads.submit(entity, query, share).await
     }
-}
-
-fn activate_all(store: &dyn Store, raises: Vec<Raise>) -> StoreFuture<'_, Vec<Activation>> {
-    raise_all(raises, move |entities| store.activate(entities))
 }
 
 /// Reads a group of records for each of several distinct entities.
@@ -276,16 +273,20 @@ impl Journal {
         None
     }
 
+    /// Converts an entity's epoch to that of the store without its encryption.
+    #[cfg_attr(not(feature = "encryption"), allow(clippy::unused_self))]
+    pub(super) fn unencrypted_epoch(&self, epoch: u64) -> u64 {
+        #[cfg(feature = "encryption")]
+        if self.encryption.is_some() {
+            return super::encryption::inner_epoch(epoch);
+        }
+        epoch
+    }
+
     /// Makes a write that matches nothing. A read would also succeed on a read-only replica.
-    pub(crate) async fn probe(&self) {
-        let claim = async {
-            self.connect()
-                .await?
-                .store
-                .claim("akt.probe", 0, 0, 1)
-                .await
-        };
-        if bounded(claim).await.is_ok() {
+    pub(crate) async fn probe(&self, slack: Duration) {
+        let claim = Claim::new("akt.probe", 0, 0, 1);
+        if self.poll_claim(slack, claim).await.is_ok() {
             self.pulse.beat();
         }
     }
@@ -299,20 +300,19 @@ impl Journal {
         None
     }
 
-    pub(super) fn is_postgres(&self) -> bool {
-        self.source.is_postgres()
+    /// Returns `true` if the store is a database server, even if it is not open yet.
+    pub(super) fn is_remote(&self) -> bool {
+        self.source.is_remote()
+    }
+
+    pub(super) fn poller(&self) -> Option<&Poller> {
+        self.connection.get()?.poller.as_ref()
     }
 
     /// Describes the conditions of the database server that need an operator.
     #[cfg_attr(not(all(feature = "admin", feature = "cluster")), allow(dead_code))]
     pub(crate) fn warnings(&self) -> Vec<String> {
-        #[cfg(feature = "postgres")]
-        if let Some(connection) = self.connection.get()
-            && let Some(store) = connection.store.as_postgres()
-        {
-            return store.warnings();
-        }
-        Vec::new()
+        self.open_store().map(Store::warnings).unwrap_or_default()
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -334,7 +334,7 @@ impl Journal {
                     &self.pulse,
                     self,
                     Concurrency::Loads,
-                    activate_all,
+                    raise_all,
                 )),
                 writes: Batcher::new(
                     &store,
@@ -372,6 +372,7 @@ impl Journal {
                     Concurrency::Reads,
                     read_due,
                 ),
+                poller: Poller::of(&unencrypted),
                 store,
                 unencrypted,
             })

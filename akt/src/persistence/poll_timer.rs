@@ -66,6 +66,6 @@ impl Journal {
         if crate::base::is_simulated() {
             return None;
         }
-        Some(self.open_store()?.as_memory()?.changes())
+        self.open_store()?.profile().changes
     }
 }

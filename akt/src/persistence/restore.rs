@@ -10,12 +10,13 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::StoreError;
 use super::journal::{Journal, bounded};
-use super::store::{EntityId, epoch_floor};
+use super::store::{EntityId, PollRead, PollResult, epoch_floor};
 use crate::actor::meter::Measure;
 use crate::base::time::{self, Instant};
 use crate::system::ActorSystem;
@@ -200,14 +201,30 @@ impl Journal {
         }
     }
 
-    /// Reports a restore if the store has lost one of the samples.
+    /// Returns `true` if a poll shows that the store has this version of the row, or a later one.
+    async fn poll_finds(&self, row: &Confirmed) -> bool {
+        let read = PollRead::Version(row.entity.clone());
+        matches!(
+            self.poll(self.poll_slack(), read).await,
+            PollResult::Version { epoch, sequence }
+                if epoch >= self.unencrypted_epoch(row.epoch) && sequence >= row.sequence
+        )
+    }
+
+    /// Reports a restore if the store has lost one of the samples. It may first wait for the next poll.
     pub(crate) async fn check_for_restore(&self, system: &ActorSystem) -> Result<(), StoreError> {
         let detector = &self.restore_detector;
         let restores = detector.restores();
         let samples = detector.samples.lock().rows.clone();
         let mut verified = None;
         let mut result = Ok(());
-        for sample in samples {
+        let polls = samples.iter().map(|sample| self.poll_finds(&sample.row));
+        let found = join_all(polls).await;
+        for (sample, is_found) in samples.iter().zip(found) {
+            if is_found {
+                verified = Some(sample.taken);
+                continue;
+            }
             match self.has_lost(&sample.row).await {
                 Ok(false) => verified = Some(sample.taken),
                 Ok(true) => {

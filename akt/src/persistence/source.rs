@@ -100,15 +100,14 @@ impl StoreSource {
         }
     }
 
-    pub(super) fn is_postgres(&self) -> bool {
+    pub(super) fn is_remote(&self) -> bool {
         match &self.0 {
             Source::Url(url) => matches!(
                 url.trim().split_once(':'),
                 Some(("postgres" | "postgresql", _))
             ),
-            #[cfg(feature = "postgres")]
-            Source::Open(store) => store.as_postgres().is_some(),
-            _ => false,
+            Source::Open(store) => store.profile().is_remote,
+            Source::File(_) | Source::RefusedOverride => false,
         }
     }
 

@@ -40,7 +40,7 @@ where
 
 /// Returns `true` if the start of `system` should try again after `error`.
 pub(crate) fn should_retry(system: &ActorSystem, error: &StoreError) -> bool {
-    error.is_transient() && !system.is_shutting_down() && Journal::of(system).is_postgres()
+    error.is_transient() && !system.is_shutting_down() && Journal::of(system).is_remote()
 }
 
 /// Opens the store of a starting system, and returns the store's ID.

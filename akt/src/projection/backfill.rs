@@ -18,11 +18,11 @@ use crate::base::limits::{PROJECTION_ERROR_BYTES, STORE_PAGE, STORE_RETRY};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::durable::hosts::backfills::{self, Backfill};
+use crate::persistence::Store;
 use crate::persistence::backfill::{self, LatestEvent};
 use crate::persistence::format::rejected;
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::store::{EntityId, Event};
-use crate::persistence::{Store, polling};
 use crate::system::ActorSystem;
 
 /// How often an idle backfill looks whether a release without `changes` has started or stopped.
@@ -50,9 +50,7 @@ pub(super) async fn coverage(
         return Ok(Coverage::Complete);
     }
     let journal = Journal::of(system);
-    let store = &*journal.connect().await?.unencrypted;
-
-    let current = bounded(backfills::current(store, &record.kind)).await;
+    let current = bounded(backfills::current(&journal, Duration::ZERO, &record.kind)).await;
     Ok(match current.map_err(StoreError::unwritten)? {
         None | Some(Backfill { next: Some(_), .. }) => Coverage::Pending,
         Some(Backfill {
@@ -123,7 +121,7 @@ impl Backfiller {
         } else {
             Duration::ZERO
         };
-        let current = polling::merged(slack, bounded(backfills::current(list, kind))).await?;
+        let current = bounded(backfills::current(&journal, slack, kind)).await?;
         match current {
             Some(from) if from.next.is_some() => {
                 self.attempted = Some(build);

@@ -15,7 +15,7 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
 use crate::base::time;
 use crate::persistence::journal::bounded;
-use crate::persistence::store::{EntityId, Write, WriteOutcome};
+use crate::persistence::store::{EntityId, LogSync, Write, WriteOutcome};
 use crate::persistence::{Store, format};
 use crate::wire::stable_id;
 
@@ -168,7 +168,7 @@ pub(super) async fn mark_started(store: &dyn Store, name: &str) -> Result<(), St
     let backoff = Backoff::exponential(EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN);
     let mut delays = backoff.jitter(1.0).delays();
     while !was_started(store, name).await? {
-        let found = bounded(store.activate(vec![marker(name)])).await?;
+        let found = bounded(store.activate(vec![marker(name)], LogSync::Awaited)).await?;
         let found = found.into_iter().next().unwrap_or_default();
         let mut write = Write::new(marker(name), found.epoch, found.sequence);
         write.events.push(format::encode(&true)?);

@@ -20,8 +20,7 @@ use crate::base::limits::{
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::polling;
-use crate::persistence::store::Positions;
+use crate::persistence::store::{PollRead, PollResult, Positions};
 use crate::system::ActorSystem;
 
 /// The interval between polls while all writers announce their events.
@@ -115,6 +114,14 @@ async fn read(journal: &Journal, kind: &str) -> Result<Positions, StoreError> {
     bounded(journal.connect().await?.store.projections().heads(kind)).await
 }
 
+async fn read_merged(journal: &Journal, kind: &str) -> Result<Positions, StoreError> {
+    let heads = PollRead::Heads(kind.to_owned());
+    match journal.poll(journal.poll_slack(), heads).await {
+        PollResult::Heads(heads) => Ok(*heads),
+        _ => read(journal, kind).await,
+    }
+}
+
 async fn poll(
     journal: Arc<Journal>,
     kind: &'static str,
@@ -124,14 +131,14 @@ async fn poll(
     let writes = journal.watch_writes(kind);
     let mut changed_at = time::now();
     let mut polled_at = changed_at;
-    let slack = journal.poll_slack();
+
     let mut is_merged = false;
     loop {
         let result = if is_merged {
             tokio::select! {
                 biased;
                 () = writes.notified() => read(&journal, kind).await,
-                result = polling::merged(slack, read(&journal, kind)) => result,
+                result = read_merged(&journal, kind) => result,
             }
         } else {
             read(&journal, kind).await
@@ -162,7 +169,8 @@ async fn poll(
         };
 
         time::sleep(EVENT_POLL_MIN_INTERVAL).await;
-        // A merged read waits out the end of the interval in the store.
+        // A merged read waits out the end of the interval in the poller.
+        let slack = journal.poll_slack();
         let can_merge = !slack.is_zero() && interval >= slack;
         let rest = interval
             - if can_merge {

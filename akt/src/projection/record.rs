@@ -198,7 +198,7 @@ impl Record {
         stored.into_iter().map(Self::decode).collect()
     }
 
-    fn decode(stored: StoredProjection) -> Result<Self, StoreError> {
+    pub(super) fn decode(stored: StoredProjection) -> Result<Self, StoreError> {
         let control = Control::decode(&stored.data).map_err(|reason| {
             let detail = format!("projection {:?}: {reason}", stored.name);
             StoreError::new(StoreErrorKind::Corrupt, detail)

@@ -31,8 +31,10 @@ use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
 use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{Positions, ProjectionChange, SLICES, SaveOutcome, Statement};
-use crate::persistence::{Store, polling, startup};
+use crate::persistence::store::{
+    PollRead, PollResult, Positions, ProjectionChange, SLICES, SaveOutcome, Statement,
+};
+use crate::persistence::{Store, startup};
 use crate::system::{ActorSystem, Phase};
 
 /// The projections that a system runs.
@@ -342,11 +344,12 @@ impl Registered {
         let backfills = backfiller.run(assigned).boxed();
         let runner = Origin::Service.around(runner.run().boxed());
         let renames = renamed::check(cluster.clone(), Arc::clone(&store), kind).boxed();
+        let journal = Journal::of(system);
         let task = task::spawn_on(system.runtime(), async move {
             tokio::select! {
                 biased;
                 () = runner => {}
-                _ = join3(keep_purging(&*store, kind), renames, backfills) => {}
+                _ = join3(keep_purging(&journal, &*store, kind), renames, backfills) => {}
             }
         });
         let entry = Running {
@@ -359,10 +362,14 @@ impl Registered {
     }
 }
 
-async fn keep_purging(store: &dyn Store, kind: &str) {
+async fn keep_purging(journal: &Journal, store: &dyn Store, kind: &str) {
     loop {
         time::sleep(PROJECTION_PURGE_INTERVAL).await;
-        if let Err(error) = polling::merged(polling::TICK, purge(store, kind)).await {
+        let read = PollRead::ExpiredEvents(kind.to_owned());
+        if journal.poll(journal.poll_slack(), read).await == PollResult::ExpiredEvents(false) {
+            continue;
+        }
+        if let Err(error) = purge(store, kind).await {
             tracing::debug!(%error, kind, "failed to delete expired events");
         }
     }

@@ -5,7 +5,7 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::actor::{Actor, AskError, Call, WireProtocol};
-use crate::persistence::store::{EntityId, Write};
+use crate::persistence::store::{EntityId, LogSync, Write};
 use crate::persistence::{Durable, EventSourced, MemoryStore, Store, format};
 use crate::system::ActorSystem;
 
@@ -37,7 +37,10 @@ impl<A: Actor> Stage<A> {
     /// Stores `given`, and starts the actor from it. The borrow is exclusive because the factory
     /// need not be `Sync`.
     pub(super) async fn start(&mut self, given: Write) -> (ActorSystem, A::Ref) {
-        let activated = self.store.activate(vec![Self::entity()]).await;
+        let activated = self
+            .store
+            .activate(vec![Self::entity()], LogSync::Awaited)
+            .await;
         activated
             .and(self.store.commit(vec![given]).await)
             .expect("failed to store the given data");

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::scenario::Stage;
 use crate::actor::{Actor, AskError, Call};
-use crate::persistence::store::Snapshot;
+use crate::persistence::store::{LogSync, Snapshot};
 use crate::persistence::{Durable, Store, format};
 
 /// Tests one call to a durable actor or grain, given its stored state.
@@ -94,7 +94,10 @@ impl<A: Actor + Durable> StateScenario<A> {
         let (system, actor) = stage.start(given).await;
         let reply = call(&actor).await;
         // This fences the activation, so a stop hook cannot change the result.
-        let loaded = stage.store.activate(vec![Stage::<A>::entity()]).await;
+        let loaded = stage
+            .store
+            .activate(vec![Stage::<A>::entity()], LogSync::Awaited)
+            .await;
         let loaded = loaded.expect("failed to read the state").pop();
         system.shutdown().await;
 

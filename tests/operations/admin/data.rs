@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use akt::admin::{Admin, AdminBuilder, AdminError};
-use akt::persistence::store::{EntityId, Snapshot, Write};
+use akt::persistence::store::{EntityId, LogSync, Snapshot, Write};
 use akt::persistence::{DurableMap, Fault, MemoryStore, Store};
 use akt::prelude::*;
 use akt::projection::{Feed, OnError, Projection};
@@ -408,7 +408,7 @@ fn abandons_a_damaged_saga() {
         let id = EntityId::new("shop.Refund", key.as_slice().to_vec());
         let row = shop
             .store
-            .activate(vec![id.clone()])
+            .activate(vec![id.clone()], LogSync::Awaited)
             .await
             .unwrap()
             .remove(0);

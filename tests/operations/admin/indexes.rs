@@ -2,7 +2,7 @@
 
 use akt::admin::Admin;
 use akt::persistence::MemoryStore;
-use akt::persistence::store::{EntityId, Snapshot, Store, Write};
+use akt::persistence::store::{EntityId, LogSync, Snapshot, Store, Write};
 use akt::prelude::*;
 use akt_tests::support::Wait;
 use serde_json::json;
@@ -41,7 +41,10 @@ fn blocked_index_needs_attention() {
 
     runtime.wait(async {
         let id = EntityId::new("Tag", vec![1_u8]);
-        let rows = store.activate(vec![id.clone()]).await.unwrap();
+        let rows = store
+            .activate(vec![id.clone()], LogSync::Awaited)
+            .await
+            .unwrap();
         let mut write = Write::new(id, rows[0].epoch, rows[0].sequence);
         let state = Some("damaged".into());
         write.snapshot = Some(Snapshot { state, event: 0 });

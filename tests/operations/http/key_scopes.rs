@@ -6,7 +6,7 @@ use akt::actor::{AskError, Caller};
 use akt::datacenter::{DatacenterConfig, InMemory};
 use akt::http::as_service;
 use akt::persistence::MemoryStore;
-use akt::persistence::store::{EntityId, IndexedStore, Store, Write};
+use akt::persistence::store::{EntityId, IndexedStore, LogSync, Store, Write};
 use akt::prelude::*;
 use akt::remote::Permissions;
 use akt::wire::KeyBytes;
@@ -202,7 +202,11 @@ async fn stored_text_never_changes_and_is_useless_to_the_service() {
     assert!(refused.to_string().contains("another caller"), "{refused}");
     node.shutdown().await;
 
-    let row = store.activate(vec![entity()]).await.unwrap().remove(0);
+    let row = store
+        .activate(vec![entity()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let is_stored = |name: &[u8]| name.ends_with(STORED.as_bytes());
     assert!(row.records.iter().any(|record| is_stored(&record.name)));
 }
@@ -233,7 +237,11 @@ async fn store_of_0_1(keys: &[&str]) -> MemoryStore {
     }
     node.shutdown().await;
 
-    let row = store.activate(vec![entity()]).await.unwrap().remove(0);
+    let row = store
+        .activate(vec![entity()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(entity(), row.epoch, row.sequence);
     write.last_event = row.last_event;
     for mut record in row.records {

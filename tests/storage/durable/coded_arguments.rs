@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::time::UNIX_EPOCH;
 
-use akt::persistence::store::{IndexedStore, Store, Write};
+use akt::persistence::store::{IndexedStore, LogSync, Store, Write};
 use serde::{Deserialize, Serialize};
 
 use crate::durable::evolution::deploy;
@@ -250,7 +250,11 @@ async fn key_record_formats() {
     node.shutdown().await;
 
     let mut first: &[u8] = include_bytes!("../../compat/coded-keys-1.bin");
-    let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let row = store
+        .activate(vec![id.clone()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(id, row.epoch, row.sequence);
     for mut record in records {
         let (data, rest) = first.split_at(record.data.len() - NOTE_BYTES);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use akt::grain::GrainSpec;
-use akt::persistence::store::{Record, Snapshot, Write};
+use akt::persistence::store::{LogSync, Record, Snapshot, Write};
 use akt::persistence::{DurableLog, DurableMap};
 
 use crate::durable::collections::entry_records;
@@ -277,7 +277,10 @@ async fn record_count(store: &MemoryStore) -> usize {
 
 /// Returns the version byte of the state, which is 2 while a collection is in use.
 async fn format_version(store: &MemoryStore) -> u8 {
-    let mut rows = store.activate(vec![entity("Hall", "a")]).await.unwrap();
+    let mut rows = store
+        .activate(vec![entity("Hall", "a")], LogSync::Awaited)
+        .await
+        .unwrap();
     rows.remove(0).snapshot.state.unwrap()[0]
 }
 
@@ -415,7 +418,11 @@ async fn golden_file_loads() {
         && !std::fs::exists(path).unwrap()
     {
         let store = migrated().await;
-        let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+        let row = store
+            .activate(vec![id.clone()], LogSync::Awaited)
+            .await
+            .unwrap()
+            .remove(0);
         let records = entry_records(&store, "Hall").await;
         let parts = records.into_iter().flat_map(|it| [it.name, it.data]);
         let mut file = Vec::<u8>::new();
@@ -444,7 +451,7 @@ async fn golden_file_loads() {
         });
     }
     let store = MemoryStore::new();
-    store.activate(vec![id]).await.unwrap();
+    store.activate(vec![id], LogSync::Awaited).await.unwrap();
     store.commit(vec![write]).await.unwrap();
     release::<Migrated>(&store, async |hall: MigratedRef| {
         assert_eq!(hall.last().await, Ok(Some((2, line(2)))));

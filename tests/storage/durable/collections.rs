@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
 use akt::grain::TransactionError;
-use akt::persistence::store::{ENTRY_PREFIX, PageLimit, Record, RecordRange, Write};
+use akt::persistence::store::{ENTRY_PREFIX, LogSync, PageLimit, Record, RecordRange, Write};
 use akt::persistence::{DurableLog, DurableMap};
 use akt::testkit::TestKit;
 use futures_util::future::BoxFuture;
@@ -306,7 +306,7 @@ async fn undecodable_entry_fails_its_readers_until_it_is_removed() {
     let mut record = entry_records(&store, "Board").await.pop().unwrap();
     record.data = b"\x01garbage".to_vec().into();
     let row = store
-        .activate(vec![record.entity.clone()])
+        .activate(vec![record.entity.clone()], LogSync::Awaited)
         .await
         .unwrap()
         .remove(0);

@@ -10,7 +10,7 @@ use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::data::{DataError, DataStream, StoredEntity};
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
-use akt::persistence::store::{EntityId, Snapshot, Write, WriteOutcome};
+use akt::persistence::store::{EntityId, LogSync, Snapshot, Write, WriteOutcome};
 use akt_tests::support::eventually;
 use futures_util::TryStreamExt;
 use serde_json::{Value, json};
@@ -103,7 +103,11 @@ async fn replace(entity: &StoredEntity, state: Value) -> Result<(), DataError> {
 
 /// Writes to an entity as a new activation.
 async fn overwrite(store: &dyn Store, id: EntityId, change: impl FnOnce(&mut Write)) {
-    let found = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let found = store
+        .activate(vec![id.clone()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(id, found.epoch, found.sequence);
     write.last_event = found.last_event;
     change(&mut write);

@@ -3,6 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use akt::persistence::StoreSource;
+use akt::persistence::store::LogSync;
 use akt_tests::support::Warnings;
 
 use crate::durable::fixtures::*;
@@ -329,7 +330,10 @@ async fn errors_are_logged_counted_and_kept_for_a_week() {
     assert_eq!(failed(&node, secs(0)).await, calls);
     pass(30).await;
     assert_eq!(failed(&node, secs(0)).await, []);
-    let stored = store.activate(vec![entity("Wallet", "b")]).await.unwrap();
+    let stored = store
+        .activate(vec![entity("Wallet", "b")], LogSync::Awaited)
+        .await
+        .unwrap();
     assert_eq!(stored[0].records, []);
 }
 

@@ -1,5 +1,6 @@
 //! Event sourcing.
 
+use akt::persistence::store::LogSync;
 use akt::testkit::{Scenario, StateScenario};
 
 use crate::durable::fixtures::Change::{Deposited, Withdrawn};
@@ -60,7 +61,10 @@ async fn undecodable_or_missing_event_is_named() {
     for events in [vec!["\x01garbage".into()], vec![]] {
         let store = MemoryStore::new();
         let id = entity("Account", "a");
-        store.activate(vec![id.clone()]).await.unwrap();
+        store
+            .activate(vec![id.clone()], LogSync::Awaited)
+            .await
+            .unwrap();
         let mut write = akt::persistence::store::Write::new(id, 1, 0);
         write.events = events;
         write.last_event = 1;

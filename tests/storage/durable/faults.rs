@@ -1,6 +1,6 @@
 //! Store failures, fencing and damaged records.
 
-use akt::persistence::store::{Snapshot, Write};
+use akt::persistence::store::{LogSync, Snapshot, Write};
 
 use crate::durable::fixtures::*;
 
@@ -60,7 +60,10 @@ async fn undecodable_state_fails_only_its_entity_and_is_kept() {
     for bytes in [&b""[..], b"\x01garbage", b"\x02newer"] {
         let (store, node, a) = start().await;
         let id = entity("List", "bad");
-        store.activate(vec![id.clone()]).await.unwrap();
+        store
+            .activate(vec![id.clone()], LogSync::Awaited)
+            .await
+            .unwrap();
         let mut write = Write::new(id.clone(), 1, 0);
         let state = Some(bytes.into());
         write.snapshot = Some(Snapshot { state, event: 0 });
@@ -74,7 +77,14 @@ async fn undecodable_state_fails_only_its_entity_and_is_kept() {
         assert_eq!(a.push(1).await, Ok(1));
         node.shutdown().await;
         assert_eq!(
-            Some(store.activate(vec![id]).await.unwrap().remove(0).snapshot),
+            Some(
+                store
+                    .activate(vec![id], LogSync::Awaited)
+                    .await
+                    .unwrap()
+                    .remove(0)
+                    .snapshot
+            ),
             write.snapshot
         );
     }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore, SqliteKeyStore};
 use akt::persistence::store::IndexState::{Complete, Stale};
 use akt::persistence::store::{
-    EntityId, IndexChange, IndexId, IndexScan, IndexUpdate, ScannedIndex, SecondaryIndexStore,
-    Snapshot, ValueRange, Write, WriteOutcome,
+    EntityId, IndexChange, IndexId, IndexScan, IndexUpdate, LogSync, ScannedIndex,
+    SecondaryIndexStore, Snapshot, ValueRange, Write, WriteOutcome,
 };
 use akt::persistence::{KindRename, MemoryStore, Store, StoreErrorKind, StoreSource, backup};
 use bytes::Bytes;
@@ -51,7 +51,11 @@ pub async fn commit(store: &dyn Store, key: &'static str, change: IndexChange) -
 
 pub async fn new_write(store: &dyn Store, key: &'static str, change: IndexChange) -> Write {
     let id = EntityId::new("User", key);
-    let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let row = store
+        .activate(vec![id.clone()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(id, row.epoch, row.sequence);
     write.snapshot = Some(Snapshot {
         state: Some(row.sequence.to_string().into()),

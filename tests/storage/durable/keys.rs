@@ -1,6 +1,7 @@
 //! Idempotency keys.
 
 use crate::durable::fixtures::*;
+use akt::persistence::store::LogSync;
 
 #[tokio::test(start_paused = true)]
 async fn retry_after_an_unknown_outcome_takes_effect_once() {
@@ -73,7 +74,10 @@ async fn window_keeps_the_latest_keys_across_activations() {
     }
     pass(320).await;
     assert_eq!(
-        store.activate(vec![entity("List", "a")]).await.unwrap()[0]
+        store
+            .activate(vec![entity("List", "a")], LogSync::Awaited)
+            .await
+            .unwrap()[0]
             .records
             .len(),
         3

@@ -2,6 +2,7 @@
 
 use akt::persistence::PostgresStore;
 use akt::persistence::encryption::{Encryption, MasterKey, PostgresKeyStore};
+use akt::persistence::store::LogSync;
 use tokio_postgres::Client;
 
 use crate::durable::fixtures::*;
@@ -104,7 +105,7 @@ async fn lasting_lock_is_unavailable_and_changes_nothing() {
     let (write, read, direct) = tokio::join!(
         a.push(2).timeout(secs(30)),
         elsewhere.items().timeout(secs(30)),
-        store.activate(vec![entity("List", "a")]),
+        store.activate(vec![entity("List", "a")], LogSync::Awaited),
     );
     assert_eq!(kind(write), Unavailable);
     assert!(read.is_err(), "{read:?}");
@@ -118,7 +119,7 @@ async fn lasting_lock_is_unavailable_and_changes_nothing() {
 async fn direct_call_waits_for_a_lock() {
     let url = database("direct_lock").await;
     let store = PostgresStore::connect(&url).await.unwrap();
-    let activate = || store.activate(vec![entity("List", "a")]);
+    let activate = || store.activate(vec![entity("List", "a")], LogSync::Awaited);
     activate().await.unwrap();
     let holder = lock(&url, LOCK_ENTITY, "a").await;
     let release = holder.batch_execute("SELECT pg_sleep(1); ROLLBACK");

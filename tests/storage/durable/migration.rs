@@ -195,6 +195,30 @@ async fn until_a_migration_has_its_locks(client: &Client) {
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
+async fn node_that_cannot_migrate_names_the_missing_privilege() {
+    let start_error = async |url: &str| {
+        let server = url.rsplit_once('@').unwrap().1;
+        let node = builder(format!("postgres://migration_app:app@{server}")).grain::<List>();
+        node.start().await.unwrap_err().to_string()
+    };
+    let (url, client) = restored("migration_privileges", "store-2-r2").await;
+    let create =
+        "DROP ROLE IF EXISTS migration_app; CREATE ROLE migration_app LOGIN PASSWORD 'app';
+        GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO migration_app";
+    client.batch_execute(create).await.unwrap();
+    let error = start_error(&url).await;
+    assert!(error.contains("ownership of the `akt_*` tables"), "{error}");
+    assert_eq!(version(&client).await, 2);
+
+    let url = database("creation_privileges").await;
+    let revoke = "REVOKE CREATE ON SCHEMA public FROM PUBLIC";
+    connect(&url).await.batch_execute(revoke).await.unwrap();
+    let error = start_error(&url).await;
+    assert!(error.contains("`CREATE` on the schema"), "{error}");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn postgres_migrates_only_after_a_polling_session_has_stopped() {
     let check = async |(golden, before, order)| {
         let (url, client) = restored("in_use", golden).await;

@@ -1,7 +1,7 @@
 //! Records in forms that only earlier releases of akt wrote, and that no sample in `tests/compat` has.
 
 use akt::__private::{Arguments, MethodId};
-use akt::persistence::store::{EntityId, Write};
+use akt::persistence::store::{EntityId, LogSync, Write};
 use akt::wire::{AlignedBuffer, Wire};
 use bytes::Bytes;
 
@@ -21,7 +21,11 @@ pub fn stored_value(value: &impl Wire) -> Bytes {
 
 /// Replaces the data of an entity's idempotency keys, reminders and durable sends.
 pub async fn rewrite_records(store: &MemoryStore, id: EntityId, rewrite: impl Fn(&[u8]) -> Bytes) {
-    let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let row = store
+        .activate(vec![id.clone()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let records = store.scan(&id, &[1], &[0xFF], 99);
     let mut write = Write::new(id.clone(), row.epoch, row.sequence);
     write.put = records.await.unwrap();

@@ -3,11 +3,14 @@
 use std::time::Duration;
 
 use akt::node::NodeBuilder;
-use akt::persistence::PostgresStore;
 use akt::persistence::encryption::{Encryption, MasterKey, PostgresKeyStore};
-use akt::persistence::store::{ProjectionChange, ProjectionWrite, SaveOutcome, Statement, Write};
+use akt::persistence::store::{
+    LogSync, ProjectionChange, ProjectionWrite, SaveOutcome, Statement, Write,
+};
+use akt::persistence::{PostgresStore, StoreSource};
 use akt::projection::{Feed, Projection};
 use akt_tests::support::{Warnings, eventually};
+use akt_tests::wrapper::Wrapper;
 use tokio::time::{self, Instant};
 use tokio_postgres::Client;
 
@@ -73,18 +76,18 @@ impl Setup {
     }
 }
 
-fn member(url: &str) -> NodeBuilder {
-    builder(url).listen("127.0.0.1:0").identity(identity())
+fn member(store: impl Into<StoreSource>) -> NodeBuilder {
+    builder(store).listen("127.0.0.1:0").identity(identity())
 }
 
 /// Starts a member with two durable kinds, encryption and a projection.
-async fn host(url: &str, key_url: &str, seed: Option<&Node>) -> Node {
+async fn host(store: impl Into<StoreSource>, key_url: &str, seed: Option<&Node>) -> Node {
     let keys = PostgresKeyStore::connect(key_url).await.unwrap();
     let projection = Projection::sql("seen", Feed::events::<Account>(), |event, sql| {
         sql.execute("INSERT INTO seen VALUES ($1)", (event.id(),));
         Ok(())
     });
-    let builder = member(url)
+    let builder = member(store)
         .seeds(seed.map(|seed| seed.cluster().local_node().addr))
         .encryption(Encryption::new(MasterKey::new([1; 32]), keys))
         .grain::<List>()
@@ -114,7 +117,7 @@ async fn nodes_start_together_and_serve_a_light_load() {
     let setup = Setup::new().await;
     let url = &setup.url;
     let seed = member("memory:").start().await.unwrap();
-    let nodes = join_all((0..count).map(|_| Box::pin(host(url, url, Some(&seed))))).await;
+    let nodes = join_all((0..count).map(|_| Box::pin(host(url.as_str(), url, Some(&seed))))).await;
     let requests = count * 20;
     let mut ticks = time::interval(Duration::from_millis(50));
     let mut calls = Vec::new();
@@ -140,13 +143,17 @@ async fn nodes_start_together_and_serve_a_light_load() {
     .await;
 }
 
-async fn check_idle_node(key_database: &str, connections: usize) {
+async fn check_idle_node(key_database: &str, connections: usize, is_wrapped: bool) {
     let setup = Setup::new().await;
     setup.run("CREATE DATABASE keys OWNER app").await;
     setup.run("ALTER ROLE app SET log_statement = 'all'").await;
     let url = format!("{}?pool_idle_timeout=2", setup.url);
     let key_url = url.replace("/postgres?", &format!("/{key_database}?"));
-    let node = Box::pin(host(&url, &key_url, None)).await;
+    let mut store = StoreSource::from(&*url);
+    if is_wrapped {
+        store = Wrapper::new(store.open().await.unwrap(), ()).into();
+    }
+    let node = Box::pin(host(store, &key_url, None)).await;
     deposit(&node, 0).await.unwrap();
     setup.wait_for_rows(PROJECTED, 1).await;
     pass(5).await;
@@ -187,8 +194,9 @@ async fn check_idle_node(key_database: &str, connections: usize) {
 #[ignore = "needs PostgreSQL"]
 async fn idle_node_runs_at_most_five_statements_per_second() {
     tokio::join!(
-        Box::pin(check_idle_node("postgres", 1)),
-        Box::pin(check_idle_node("keys", 2))
+        Box::pin(check_idle_node("postgres", 1, false)),
+        Box::pin(check_idle_node("postgres", 1, true)),
+        Box::pin(check_idle_node("keys", 2, false))
     );
 }
 
@@ -199,7 +207,7 @@ async fn one_connection_serves_all_jobs() {
     setup.run("CREATE SCHEMA keys AUTHORIZATION app").await;
     let url = format!("{}?pool_max=1&pool_idle_timeout=0", setup.url);
     let key_url = format!("{url}&schema=keys");
-    let node = Box::pin(host(&url, &key_url, None)).await;
+    let node = Box::pin(host(&*url, &key_url, None)).await;
     let results = join_all((0..50).map(|key| deposit(&node, key))).await;
     results.into_iter().for_each(Result::unwrap);
     setup.wait_for_rows(PROJECTED, 50).await;
@@ -240,7 +248,10 @@ async fn settings_do_not_pass_between_jobs() {
         store.projections().save(write).await.unwrap(),
         SaveOutcome::Committed
     );
-    store.activate(vec![entity("List", "a")]).await.unwrap();
+    store
+        .activate(vec![entity("List", "a")], LogSync::Awaited)
+        .await
+        .unwrap();
 }
 
 #[tokio::test]

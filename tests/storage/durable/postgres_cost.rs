@@ -2,12 +2,17 @@
 //!
 //! The counts are the server's own. A slow host does less work in a second, so it only lowers the rates.
 
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use akt::grain::Grain;
 use akt::node::NodeBuilder;
+use akt::persistence::PostgresStore;
 use akt::projection::{Feed, Projection};
 use akt_tests::support::eventually;
+use akt_tests::wrapper::Wrapper;
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use tokio_postgres::Client;
 
@@ -85,6 +90,13 @@ impl Meter {
         let cost = self.cost_per(began.elapsed().as_secs_f64()).await;
         println!("{what}, per second: {cost:.0?}");
         cost
+    }
+
+    /// Returns the distinct statements since the last reset.
+    async fn statements(&self) -> BTreeSet<String> {
+        let sql = format!("SELECT query FROM pg_stat_statements WHERE {OWN}");
+        let rows = self.client.query(&sql, &[]).await.unwrap();
+        rows.iter().map(|row| row.get(0)).collect()
     }
 
     async fn count(&self, table: &str) -> i64 {
@@ -329,6 +341,64 @@ async fn exercise(meter: &Meter, node: &Node, first_key: u64) {
     eventually("the events", async || meter.count("seen").await == seen + 5).await;
 }
 
+/// Returns the statements of a fixed workload and of the idle time after it.
+async fn statements_of_round(meter: &Meter, node: &Node, key: u64) -> BTreeSet<String> {
+    meter.reset().await;
+    let document = node.grain::<Document>(key);
+    let other = node.grain::<Document>(key + 1);
+    document
+        .save(vec![1])
+        .idempotency_key("save")
+        .await
+        .unwrap();
+    let both = (document.save(vec![2]), other.save(vec![2]));
+    node.transaction(both).await.unwrap();
+    let seen = meter.count("seen").await;
+    node.grain::<Kind0>(key).add().await.unwrap();
+    eventually("the event", async || meter.count("seen").await > seen).await;
+    remind(node, key).await;
+    await_review(node, key).await;
+    pass(2).await;
+    meter.statements().await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn forwarding_wrapper_runs_the_same_statements() {
+    let start = async |name, wrap: fn(Arc<dyn Store>) -> Arc<dyn Store>| {
+        let meter = Meter::new(name).await;
+        meter.run("CREATE TABLE seen (id TEXT)").await;
+        let store = PostgresStore::connect(&meter.url).await.unwrap();
+        let node = builder(wrap(Arc::new(store)))
+            .grain::<Document>()
+            .grain::<Kind0>();
+        let node = node.projection(projection::<Kind0>("seen")).start().await;
+        (meter, node.unwrap())
+    };
+    let (bare, wrapped) = tokio::join!(
+        start("bare_store", |store| store),
+        start("wrapped_store", |store| Arc::new(Wrapper::new(store, ())))
+    );
+
+    // A rare job can fall into one node's round and not into the other's, so some round must agree.
+    let keys = AtomicU64::new(0);
+    eventually("the same statements", async || {
+        let key = keys.fetch_add(2, Ordering::Relaxed);
+        let (expected, found) = tokio::join!(
+            statements_of_round(&bare.0, &bare.1, key),
+            statements_of_round(&wrapped.0, &wrapped.1, key)
+        );
+        println!(
+            "only one has run {:#?}",
+            expected.symmetric_difference(&found)
+        );
+        let has_merged_poll = found.iter().any(|sql| sql.contains("first_wake"));
+        has_merged_poll && expected == found
+    })
+    .await;
+    tokio::join!(bare.1.shutdown(), wrapped.1.shutdown());
+}
+
 fn fill(first: u64, rows: u64) -> String {
     let numbers = format!("generate_series({first}, {first} + {rows} - 1) n");
     format!(
@@ -350,11 +420,7 @@ async fn no_plan_depends_on_the_statistics() {
     for analyzed_rows in [None, Some(0), Some(3), Some(1000), Some(ROWS)] {
         let meter = Meter::new("plans").await;
         meter.run("CREATE TABLE seen (id TEXT)").await;
-        drop(
-            akt::persistence::PostgresStore::connect(&meter.url)
-                .await
-                .unwrap(),
-        );
+        drop(PostgresStore::connect(&meter.url).await.unwrap());
         for table in TABLES {
             let manual = format!("ALTER TABLE {table} SET (autovacuum_enabled = off)");
             meter.run(&manual).await;

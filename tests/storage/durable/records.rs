@@ -1,6 +1,7 @@
 //! Durable sends and reminders.
 
 use crate::durable::fixtures::*;
+use akt::persistence::store::LogSync;
 
 #[tokio::test(start_paused = true)]
 async fn sends_arrive_promptly_and_in_order() {
@@ -204,7 +205,11 @@ async fn full_store_is_retried_at_the_redelivery_interval() {
     .unwrap();
     store.inject(Fault::Full);
     pass(20).await;
-    let epoch = store.activate(vec![entity("List", "a")]).await.unwrap()[0].epoch;
+    let epoch = store
+        .activate(vec![entity("List", "a")], LogSync::Awaited)
+        .await
+        .unwrap()[0]
+        .epoch;
     assert!(epoch <= 10, "{epoch} activations");
     store.heal();
     pass(20).await;

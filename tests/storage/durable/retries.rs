@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::time::{Duration, UNIX_EPOCH};
 
 use akt::persistence::StoreSource;
-use akt::persistence::store::{IndexedStore, Write};
+use akt::persistence::store::{Claim, IndexedStore, LogSync, Write};
 
 use crate::durable::fixtures::*;
 
@@ -153,7 +153,14 @@ async fn expired_keys_are_deleted_without_an_activation() {
     pass(2000).await;
     assert_eq!(stored_keys(&store).await, 1024);
     assert_eq!(node.grains().count(), 0);
-    assert_eq!(store.claim("akt.expiry", 0, 0, 1).await.unwrap().next, None);
+    assert_eq!(
+        store
+            .claim(Claim::new("akt.expiry", 0, 0, 1))
+            .await
+            .unwrap()
+            .next,
+        None
+    );
     assert_eq!(
         charge_all(&till(&node), 476..1500).await,
         Vec::from_iter(477..=1500)
@@ -168,7 +175,11 @@ async fn keys_are_counted_again_after_a_write_without_a_summary() {
         // Some releases of akt 0.1 have added keys without updating the summary.
         if round == 2 {
             let id = entity("List", "a");
-            let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+            let row = store
+                .activate(vec![id.clone()], LogSync::Awaited)
+                .await
+                .unwrap()
+                .remove(0);
             let mut write = Write::new(id, row.epoch, row.sequence);
             write.last_event = row.last_event;
             write.summary = first_summary.take();

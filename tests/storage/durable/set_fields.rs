@@ -9,6 +9,7 @@ use std::time::SystemTime;
 use akt::grain::{Finished, Task, TaskContext};
 use akt::node::NodeBuilder;
 use akt::persistence::DurableMap;
+use akt::persistence::store::LogSync;
 use akt::saga::{Saga, SagaCtx};
 use akt_tests::support::Seeded;
 
@@ -581,7 +582,7 @@ async fn marks_have_their_stored_form() {
     holder.put(Place::State, value).await.unwrap();
     let stored = world
         .store
-        .activate(vec![entity("Holder", "a")])
+        .activate(vec![entity("Holder", "a")], LogSync::Awaited)
         .await
         .unwrap()
         .remove(0);

@@ -1,7 +1,7 @@
 //! Snapshots and events that another release wrote.
 
 use akt::persistence::StoreErrorKind;
-use akt::persistence::store::{Snapshot, Write};
+use akt::persistence::store::{LogSync, Snapshot, Write};
 use akt::projection::Feed;
 use bytes::Bytes;
 use futures_util::StreamExt;
@@ -101,13 +101,20 @@ async fn trimmed_store() -> MemoryStore {
 }
 
 async fn snapshot(store: &MemoryStore) -> Snapshot {
-    let mut stored = store.activate(vec![entity("Tally", "a")]).await.unwrap();
+    let mut stored = store
+        .activate(vec![entity("Tally", "a")], LogSync::Awaited)
+        .await
+        .unwrap();
     stored.remove(0).snapshot
 }
 
 async fn replace_snapshot(store: &MemoryStore, state: impl Into<Bytes>) {
     let id = entity("Tally", "a");
-    let stored = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let stored = store
+        .activate(vec![id.clone()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(id, stored.epoch, stored.sequence);
     write.last_event = stored.last_event;
     write.snapshot = Some(Snapshot {

@@ -1,6 +1,7 @@
 //! Loading, saving and deleting state.
 
 use crate::durable::fixtures::*;
+use akt::persistence::store::LogSync;
 
 /// How long a grain stays active without a message, by default.
 const GRAIN_IDLE_SECONDS: u64 = 300;
@@ -58,7 +59,10 @@ async fn deletion_resets_the_state() {
     assert_eq!(a.items().await.unwrap(), [0_u64; 0]);
     node.shutdown().await;
     assert_eq!(
-        store.activate(vec![entity("List", "a")]).await.unwrap()[0]
+        store
+            .activate(vec![entity("List", "a")], LogSync::Awaited)
+            .await
+            .unwrap()[0]
             .snapshot
             .state,
         None

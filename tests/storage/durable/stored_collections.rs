@@ -3,7 +3,9 @@
 use akt::grain::{GrainKind, GrainSpec};
 use akt::persistence::data::{DataError, StoredEntity};
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
-use akt::persistence::store::{ENTRY_PREFIX, EntityId, Record, Snapshot, Write, WriteOutcome};
+use akt::persistence::store::{
+    ENTRY_PREFIX, EntityId, LogSync, Record, Snapshot, Write, WriteOutcome,
+};
 use akt::persistence::{DurableLog, KindRename, StoreSource, backup};
 use futures_util::TryStreamExt;
 use serde_json::{Value, json};
@@ -90,7 +92,11 @@ async fn tasks(store: &dyn Store, kind: &'static str) -> Vec<Record> {
 
 async fn overwrite(store: &dyn Store, change: impl FnOnce(&mut Write)) {
     let id = entity("Meter", "a");
-    let row = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let row = store
+        .activate(vec![id.clone()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(id, row.epoch, row.sequence);
     change(&mut write);
     assert_eq!(

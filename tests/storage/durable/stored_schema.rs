@@ -2,7 +2,7 @@
 
 use akt::grain::GrainSpec;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
-use akt::persistence::store::{EntityId, Snapshot, Write};
+use akt::persistence::store::{EntityId, LogSync, Snapshot, Write};
 use akt::schema::SchemaLock;
 use akt_tests::support::Warnings;
 
@@ -59,7 +59,7 @@ fn record() -> EntityId {
 
 pub async fn overwrite(store: &MemoryStore, entity: EntityId, state: Option<Vec<u8>>) {
     let row = store
-        .activate(vec![entity.clone()])
+        .activate(vec![entity.clone()], LogSync::Awaited)
         .await
         .unwrap()
         .remove(0);
@@ -242,7 +242,11 @@ async fn golden_file_loads() {
         let store = claimed().await;
         let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
         if may_write && !std::fs::exists(&path).unwrap() {
-            let row = store.activate(vec![record()]).await.unwrap().remove(0);
+            let row = store
+                .activate(vec![record()], LogSync::Awaited)
+                .await
+                .unwrap()
+                .remove(0);
             std::fs::write(&path, row.snapshot.state.unwrap()).unwrap();
         }
         overwrite(&store, record(), Some(std::fs::read(path).unwrap())).await;

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use akt::persistence::store::{SliceRange, conformance};
+use akt::persistence::store::{LogSync, SliceRange, conformance};
 use akt::persistence::{StoreError, StoreSource};
 use rusqlite::Connection;
 use tempfile::TempDir;
@@ -94,7 +94,11 @@ async fn check_required_records(store: &dyn Store) {
 
     let begin = async |key: &'static str, required: &[&'static str]| {
         let id = EntityId::new("required", key);
-        let found = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+        let found = store
+            .activate(vec![id.clone()], LogSync::Awaited)
+            .await
+            .unwrap()
+            .remove(0);
         let mut write = Write::new(id, found.epoch, found.sequence);
         write.require = required.iter().map(|name| (*name).into()).collect();
         write

@@ -5,7 +5,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use akt::grain::{Finished, Task, TaskContext, TaskLimit};
 use akt::node::NodeBuilder;
-use akt::persistence::store::{EntityId, Record, Write};
+use akt::persistence::store::{Claim, EntityId, LogSync, Record, Write};
 use akt::testkit::sim::{SimClock, Simulation};
 
 use crate::durable::fixtures::*;
@@ -323,10 +323,18 @@ async fn waiting_tasks_cause_no_writes_and_survive_a_restart() {
             .unwrap();
         let crashed = store.backup();
         // The last host leaves the tasks due, for a release that does not scan.
-        let next_check = store.claim("Outbox", 0, 0, 0).await.unwrap().next.unwrap();
+        let next_check = store
+            .claim(Claim::new("Outbox", 0, 0, 0))
+            .await
+            .unwrap()
+            .next
+            .unwrap();
         let soon = next_check - 23 * 3_600_000;
         node.shutdown().await;
-        let due = store.claim("Outbox", soon, soon, 99).await.unwrap();
+        let due = store
+            .claim(Claim::new("Outbox", soon, soon, 99))
+            .await
+            .unwrap();
         assert_eq!(due.keys.len() as u64, WAITING);
 
         let node = provider.start(&crashed).await;
@@ -446,7 +454,13 @@ async fn stored_starts_count_and_expire() {
 async fn check_stored_starts(golden: &str) {
     let store = MemoryStore::new();
     let log = EntityId::new("akt.task_starts", "Outbox\0Mail\0");
-    let open = async || store.activate(vec![log.clone()]).await.unwrap().remove(0);
+    let open = async || {
+        store
+            .activate(vec![log.clone()], LogSync::Awaited)
+            .await
+            .unwrap()
+            .remove(0)
+    };
     let mut write = Write::new(log.clone(), open().await.epoch, 0);
     write.put.push(Record {
         entity: log.clone(),

@@ -7,7 +7,7 @@ use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::data::{StoredEntity, WaitingCall};
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
-use akt::persistence::store::{Record, Write};
+use akt::persistence::store::{LogSync, Record, Write};
 use akt::testkit::TestKit;
 use akt::testkit::sim::Simulation;
 use akt_tests::support::{OnDrop, Warnings, eventually};
@@ -763,7 +763,11 @@ async fn finish_golden_task(file: &str) {
     let data = name.split_off(position(&name, NAME) + NAME.len());
     let store = MemoryStore::new();
     let owner = entity("Tally", "a");
-    let row = store.activate(vec![owner.clone()]).await.unwrap().remove(0);
+    let row = store
+        .activate(vec![owner.clone()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(owner.clone(), row.epoch, row.sequence);
     write.put.push(Record {
         entity: owner,

@@ -7,7 +7,7 @@ use akt::grain::TransactionError;
 use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
-use akt::persistence::store::EntityId;
+use akt::persistence::store::{EntityId, LogSync};
 use akt::wire::KeyBytes;
 use tokio::time::Instant;
 
@@ -130,7 +130,10 @@ impl Market {
     async fn supersede(&self, payer: u64) {
         let key = KeyBytes::of(&payer).unwrap().as_slice().to_vec();
         let id = EntityId::new("Till", key);
-        self.store.activate(vec![id]).await.unwrap();
+        self.store
+            .activate(vec![id], LogSync::Awaited)
+            .await
+            .unwrap();
     }
 
     async fn assert_no_restart(&self) {
@@ -280,7 +283,10 @@ async fn dependent_abort_leaves_no_gap_in_the_events() {
     assert!(join_all(payments).await.iter().all(Result::is_err));
     deposit().await.unwrap();
 
-    let stored = market.store.activate(vec![entity("Account", "a")]).await;
+    let stored = market
+        .store
+        .activate(vec![entity("Account", "a")], LogSync::Awaited)
+        .await;
     let stored = stored.unwrap().remove(0);
     assert_eq!(stored.last_event, 2);
     assert_eq!(stored.epoch, 2, "the account was loaded again");

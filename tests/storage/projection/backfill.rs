@@ -7,7 +7,7 @@ use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{
-    EntityId, IndexState, InspectableStore, SecondaryIndexStore, Snapshot, Write,
+    EntityId, IndexState, InspectableStore, LogSync, SecondaryIndexStore, Snapshot, Write,
 };
 use akt::wire::KeyBytes;
 use akt_tests::support::Warnings;
@@ -111,7 +111,7 @@ fn order(key: u64) -> EntityId {
 
 async fn overwrite(store: &MemoryStore, entity: EntityId, state: Option<Vec<u8>>) {
     let row = store
-        .activate(vec![entity.clone()])
+        .activate(vec![entity.clone()], LogSync::Awaited)
         .await
         .unwrap()
         .remove(0);

@@ -9,7 +9,7 @@ pub use std::time::Duration;
 pub use akt::Node;
 use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
-use akt::persistence::store::{EntityId, Write};
+use akt::persistence::store::{EntityId, LogSync, Write};
 pub use akt::persistence::{Fault, MemoryStore, Store, StoreErrorKind};
 pub use akt::prelude::*;
 pub use akt::projection::{
@@ -116,7 +116,11 @@ pub fn entity(key: &str) -> EntityId {
 
 /// Appends an event with these exact bytes.
 pub async fn append_raw(store: &dyn Store, key: &str, data: &'static [u8]) {
-    let found = store.activate(vec![entity(key)]).await.unwrap().remove(0);
+    let found = store
+        .activate(vec![entity(key)], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(entity(key), found.epoch, found.sequence);
     write.events = vec![data.into()];
     write.last_event = found.last_event + 1;

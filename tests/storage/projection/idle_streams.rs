@@ -2,7 +2,7 @@
 
 use akt::persistence::StoreError;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
-use akt::persistence::store::Write;
+use akt::persistence::store::{LogSync, Write};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
@@ -33,7 +33,11 @@ fn neighbors() -> impl Iterator<Item = String> {
 /// Appends events of `size` bytes to another entity in the slice of `a`. Only the last `kept` remain.
 async fn append_nearby(store: &MemoryStore, count: usize, size: usize, kept: u64) {
     let id = entity(&neighbors().next().unwrap());
-    let found = store.activate(vec![id.clone()]).await.unwrap().remove(0);
+    let found = store
+        .activate(vec![id.clone()], LogSync::Awaited)
+        .await
+        .unwrap()
+        .remove(0);
     let mut write = Write::new(id, found.epoch, found.sequence);
     write.events = vec![vec![1_u8; size].into(); count];
     write.last_event = found.last_event + count as u64;

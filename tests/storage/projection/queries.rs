@@ -2,8 +2,9 @@
 
 use std::time::SystemTime;
 
+use akt::persistence::store::{StoreFuture, StoreProfile};
 use akt::stream::{Source, sink};
-use akt_tests::wrapper::{Observer, Wrapper};
+use akt_tests::wrapper::{Hooks, Observer, Wrapper};
 
 use crate::projection::fixtures::*;
 
@@ -145,6 +146,43 @@ pub(super) fn counting(store: MemoryStore, count: Arc<AtomicU64>) -> Wrapper {
         }
     };
     Wrapper::new(Arc::new(store), Observer(observe))
+}
+
+/// Makes a store remote, and counts its polls. A memory store skips every read of a poll.
+struct Remote(Arc<AtomicU64>);
+
+impl Hooks for Remote {
+    fn profile(&self, _: &dyn Store) -> StoreProfile {
+        StoreProfile::remote()
+    }
+
+    fn before(&self, operation: &'static str, _: usize) -> StoreFuture<'_, ()> {
+        self.0.fetch_add((operation == "poll").into(), SeqCst);
+        Box::pin(async { Ok(()) })
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn any_remote_store_gets_one_poll_per_tick_and_may_skip_its_reads() {
+    let seen = Seen::default();
+    let polls = Arc::new(AtomicU64::new(0));
+    let memory = MemoryStore::new();
+    let store = Wrapper::new(Arc::new(memory.clone()), Remote(polls.clone()));
+    let _node = start(store, seen.projection()).await;
+    pass(secs(10)).await;
+    polls.store(0, SeqCst);
+    pass(secs(10)).await;
+    let count = polls.load(SeqCst);
+    assert!((20..=40).contains(&count), "{count}");
+
+    let other = builder(memory)
+        .exclusive_store(false)
+        .start()
+        .await
+        .unwrap();
+    deposit(&other, 7, [1]).await;
+    pass(secs(4)).await;
+    assert_eq!(seen.of(7), [1]);
 }
 
 #[tokio::test(start_paused = true)]

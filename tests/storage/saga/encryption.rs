@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use akt::persistence::encryption::{SqliteKeyStore, StoredKey};
-use akt::persistence::store::{Write, WriteOutcome};
+use akt::persistence::store::{LogSync, Write, WriteOutcome};
 use akt::persistence::{SqliteStore, StoreErrorKind::*};
 use akt::projection::{Feed, OnError, Projection};
 use rusqlite::Connection;
@@ -298,7 +298,10 @@ async fn interrupted_erasure_is_finished_by_the_next_activation() {
     let store = connect().await;
     let without_cache = connect().await;
     note(&node, 1, "a").await;
-    let old = store.activate(vec![account(1)]).await.unwrap();
+    let old = store
+        .activate(vec![account(1)], LogSync::Awaited)
+        .await
+        .unwrap();
     let old_key = vault.key(1).await;
     vault.store.inject(Fault::Down);
     assert!(store.erase(&account(1)).await.is_err());

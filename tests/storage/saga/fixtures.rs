@@ -9,7 +9,7 @@ use akt::base::backoff::Backoff;
 use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 pub use akt::persistence::encryption::{Encryption, KeyStore, MasterKey, MemoryKeyStore};
-use akt::persistence::store::{EntityId, Snapshot, Write};
+use akt::persistence::store::{EntityId, LogSync, Snapshot, Write};
 pub use akt::persistence::{Fault, MemoryStore, Store, StoreErrorKind};
 pub use akt::prelude::*;
 pub use akt::saga::{Saga, SagaCtx, SagaError, SagaRef, SagaSignal, SagaStatus, StepPolicy};
@@ -328,7 +328,11 @@ pub fn assert_store_error<T: Debug, E: Debug>(
 pub async fn damage(world: &World, id: &str) {
     let key = KeyBytes::of(&id.to_owned()).unwrap();
     let id = EntityId::new("Script", key.as_slice().to_vec());
-    let rows = world.store.activate(vec![id.clone()]).await.unwrap();
+    let rows = world
+        .store
+        .activate(vec![id.clone()], LogSync::Awaited)
+        .await
+        .unwrap();
     let mut write = Write::new(id, rows[0].epoch, rows[0].sequence);
     let state = Some("damaged".into());
     write.snapshot = Some(Snapshot { state, event: 0 });

@@ -2,7 +2,7 @@
 
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{PostgresKeyStore, SqliteKeyStore, StoredKey};
-use akt::persistence::store::{EntityId, conformance};
+use akt::persistence::store::{EntityId, LogSync, conformance};
 
 use crate::saga::fixtures::*;
 
@@ -20,7 +20,10 @@ async fn check<K: KeyStore + Clone>(source: StoreSource, keys: &[K]) {
     // More keys than a rotation reads at once.
     let id = |key: u16| EntityId::new("x'; --", [&key.to_be_bytes()[..], b"\0'"].concat());
     let entities: Vec<_> = (0..1100).map(id).collect();
-    stores[0].activate(entities.clone()).await.unwrap();
+    stores[0]
+        .activate(entities.clone(), LogSync::Awaited)
+        .await
+        .unwrap();
     let both = Encryption::new(master(2), keys[0].clone()).also_accept(master(1));
     assert!(both.rotate().await.unwrap() > 1100);
     let rotated = Encryption::new(master(2), keys[1].clone());

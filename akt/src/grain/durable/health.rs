@@ -14,7 +14,7 @@ use crate::grain::proto::Contest;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
 use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
-use crate::persistence::polling;
+use crate::persistence::store::{PollRead, PollResult};
 use crate::system::ActorSystem;
 
 /// Tells the cluster whether the store and the key store respond.
@@ -41,23 +41,29 @@ pub(super) async fn probe_store(service: Arc<Service>, has_durable_kinds: bool) 
 async fn probe_keys(journal: &Journal, pulse: &Pulse) {
     let mut slack = Duration::ZERO;
     while let Some(probe) = journal.probe_keys() {
-        // In a database of its own, each probe is a statement, so it runs less often there.
-        let delay = if slack.is_zero() {
-            Duration::ZERO
-        } else {
-            STORE_PROBE_INTERVAL * 2
-        };
         let began = time::now();
-        let probe = polling::merged_after(delay, slack, probe);
-        let result = time::within(STORE_PROBE_TIMEOUT + delay, probe).await;
+        let is_polled = !slack.is_zero() && poll_keys(journal, slack).await;
+        let waited = time::now() - began;
         slack = Duration::ZERO;
-        if matches!(result, Some(Ok(()))) {
+        if is_polled || matches!(time::within(STORE_PROBE_TIMEOUT, probe).await, Some(Ok(()))) {
             pulse.beat();
             slack = journal.poll_slack();
         }
-        let waited = delay.min(time::now() - began);
         time::sleep(STORE_PROBE_INTERVAL.saturating_sub(waited)).await;
     }
+}
+
+/// Returns `true` if a poll of the store has reached the key store too.
+async fn poll_keys(journal: &Journal, slack: Duration) -> bool {
+    const DELAY: Duration = STORE_PROBE_INTERVAL.saturating_mul(2);
+    let began = time::now();
+    let poll = journal.poll_after(DELAY, slack, PollRead::KeyStore);
+    if time::within(DELAY + slack * 2, poll).await == Some(PollResult::KeyStore) {
+        return true;
+    }
+    // In a database of its own, each probe is a statement, so it runs less often there.
+    time::sleep((DELAY + slack).saturating_sub(time::now() - began)).await;
+    false
 }
 
 /// Probes the store whenever nothing else has used it for a while.
@@ -73,7 +79,7 @@ async fn probe_writes(journal: &Journal) {
                 } else {
                     Duration::ZERO
                 };
-                let probe = polling::merged(slack, Box::pin(journal.probe()));
+                let probe = Box::pin(journal.probe(slack));
                 time::within(STORE_PROBE_TIMEOUT + slack, probe).await;
             }
         }
@@ -103,8 +109,6 @@ pub(super) async fn check_contested(service: Arc<Service>) {
 
 pub(super) async fn watch_for_restores(system: ActorSystem) {
     let journal = Journal::of(&system);
-    // An encrypted store reads a row, and then the generation of its key.
-    let slack = journal.poll_slack() * 2;
     let mut waited = Duration::ZERO;
     let mut timer = PollTimer::default();
     let mut idle_time = Duration::ZERO;
@@ -113,10 +117,10 @@ pub(super) async fn watch_for_restores(system: ActorSystem) {
         timer.wait(&journal, interval, idle_time).await;
         let began = time::now();
         let check = Box::pin(journal.check_for_restore(&system));
-        idle_time = match polling::merged(slack, check).await {
+        idle_time = match check.await {
             Ok(()) => SKIP_LIMIT,
             Err(_) => Duration::ZERO,
         };
-        waited = slack.min(time::now() - began);
+        waited = journal.poll_slack().min(time::now() - began);
     }
 }

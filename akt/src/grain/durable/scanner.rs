@@ -4,8 +4,8 @@
 //! a while, so no record depends on one node staying alive. Each kind has its own schedule, so a busy
 //! kind neither delays the others nor has them scanned.
 //!
-//! On PostgreSQL, a kind is scanned only when a record is due, and a poll finds the records of other nodes.
-//! Both [read only a few seconds](polling::within_wake_times), because handled and canceled records stay in the
+//! On a remote store, a kind is scanned only when a record is due, and a poll finds the records of other nodes.
+//! Both [read only a few seconds](Claim::wake_times), because handled and canceled records stay in the
 //! index for as long as an old snapshot exists. A writer delivers or schedules its own records, so an older one is left
 //! only by a crash, a wrong clock or a restore. A poll of the whole past finds those.
 
@@ -28,7 +28,7 @@ use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::journal::{DurableGrains, Journal, bounded, millis};
 use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
-use crate::persistence::polling;
+use crate::persistence::store::Claim;
 
 /// Bounds the query rate, for example while another node has the due records locked.
 const MIN_INTERVAL: Duration = Duration::from_millis(5);
@@ -120,8 +120,11 @@ async fn keep_scanning(
     }
 }
 
-/// Schedules scans for the records that other nodes write, if the store can merge the reads.
+/// Schedules scans for the records that other nodes write, if the store is remote.
 async fn poll_wake_times(service: &Service, durable: &DurableService, journal: &Journal) {
+    while durable.verified().await.is_ok() && journal.connect().await.is_err() {
+        time::sleep(REMINDER_POLL_INTERVAL).await;
+    }
     let slack = journal.poll_slack();
     // The wake time at which the next poll of each kind starts.
     let mut starts = vec![0; durable.next_scans.len()];
@@ -142,7 +145,7 @@ async fn poll_wake_times(service: &Service, durable: &DurableService, journal: &
                 began.min(*start)..=began + millis(LOOKAHEAD),
             ));
         }
-        let times = polling::merged(slack, join_all(reads)).await;
+        let times = join_all(reads).await;
 
         let kinds = durable.next_scans.values().zip(&mut starts);
         for ((next_scan, start), next) in kinds.zip(times) {
@@ -168,8 +171,9 @@ async fn next_wake_time(
     times: RangeInclusive<u64>,
 ) -> Result<u64, StoreError> {
     // With a limit of 0, this claims nothing.
-    let read = bounded(journal.connect().await?.store.claim(kind, 0, 0, 0));
-    let claimed = polling::within_wake_times(times, read).await?;
+    let mut claim = Claim::new(kind, 0, 0, 0);
+    claim.wake_times = times;
+    let claimed = journal.poll_claim(journal.poll_slack(), claim).await?;
     Ok(claimed.next.unwrap_or(NEVER))
 }
 
@@ -185,13 +189,11 @@ async fn scan(
     let store = &journal.connect().await?.store;
     let now = now(service);
     let hidden_until = now + millis(wakeups.begin_page(time::now()));
-    let claim = bounded(store.claim(kind, now, hidden_until, STORE_PAGE));
-    let is_polled = !journal.poll_slack().is_zero();
-    let mut claimed = if is_polled {
-        polling::within_wake_times(earliest.min(now)..=now + millis(LOOKAHEAD), claim).await?
-    } else {
-        claim.await?
-    };
+    let mut claim = Claim::new(kind, now, hidden_until, STORE_PAGE);
+    if !journal.poll_slack().is_zero() {
+        claim.wake_times = earliest.min(now)..=now + millis(LOOKAHEAD);
+    }
+    let mut claimed = bounded(store.claim(claim)).await?;
 
     if claimed.keys.len() < STORE_PAGE {
         claimed.keys.sort();

@@ -18,7 +18,7 @@ use crate::base::limits::STORE_PAGE;
 use crate::persistence::format::TASK_STARTS_KIND;
 use crate::persistence::journal::{bounded, millis, unavailable};
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{EntityId, Record, Store, Write, WriteOutcome};
+use crate::persistence::store::{EntityId, LogSync, Record, Store, Write, WriteOutcome};
 use crate::remote::cbor;
 
 /// A page with this many starts is not written again.
@@ -74,7 +74,7 @@ impl StartLog {
         count: &(dyn Fn(Start) + Sync),
     ) -> Result<Self, StoreError> {
         let entity = EntityId::new(TASK_STARTS_KIND, key);
-        let mut rows = bounded(store.activate(vec![entity.clone()])).await?;
+        let mut rows = bounded(store.activate(vec![entity.clone()], LogSync::Awaited)).await?;
         let mut row = rows.pop().unwrap_or_default();
         row.records.sort_by(|a, b| a.name.cmp(&b.name));
         let mut log = Self {

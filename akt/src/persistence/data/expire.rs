@@ -24,7 +24,7 @@ use crate::base::time;
 use crate::persistence::format::{self, ERASED_EPOCH, SWEEP_KIND as KIND};
 use crate::persistence::journal::{bounded, millis};
 use crate::persistence::key_record::KeyRecord;
-use crate::persistence::polling;
+use crate::persistence::polling::RowPoll;
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, ListedEntity, Record, RecordId, Snapshot, Write};
 use crate::persistence::unchanged::Unchanged;
@@ -75,12 +75,14 @@ impl StoredKind {
     pub(crate) async fn expire(self, lifetime: Duration) {
         let interval = (lifetime / EXPIRY_SWEEPS).max(MIN_INTERVAL);
         let mut slack = Duration::ZERO;
+        let mut poll = RowPoll::default();
         loop {
             match self
                 .sweep_page(
                     millis(lifetime),
                     millis(interval),
                     std::mem::take(&mut slack),
+                    &mut poll,
                 )
                 .await
             {
@@ -92,8 +94,7 @@ impl StoredKind {
                 }
             }
             let pause = (interval / 4).min(EXPIRY_POLL_INTERVAL);
-            // An encrypted store reads a row in three steps.
-            slack = (self.journal.poll_slack() * 3).min(pause / 2);
+            slack = self.journal.poll_slack().min(pause / 2);
             time::sleep(pause - slack).await;
         }
     }
@@ -104,12 +105,13 @@ impl StoredKind {
         lifetime: u64,
         interval: u64,
         slack: Duration,
+        poll: &mut RowPoll,
     ) -> Result<bool, DataError> {
         let sweep = StoredEntity {
             kind: self.clone(),
             id: EntityId::new(KIND, self.types.name()),
         };
-        let mut row = polling::merged(slack, sweep.row()).await?;
+        let mut row = poll.read(&self.journal, slack, &sweep.id).await?;
         if row.epoch == 0 {
             row = sweep.fence().await?;
         }

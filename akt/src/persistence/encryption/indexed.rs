@@ -8,7 +8,8 @@ use super::cipher::Place;
 use super::keyring::Keys;
 use super::store::{Encrypted, MISSING_KEY, Reader, generation_of, key_of, or_reason};
 use crate::persistence::store::{
-    DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, Store, StoreFuture,
+    DueBy, DuePage, EntityId, IndexedStore, Loaded, LogSync, PageLimit, Record, RecordId, Store,
+    StoreFuture,
 };
 use crate::persistence::{StoreError, format};
 
@@ -65,7 +66,9 @@ impl IndexedStore for Encrypted {
                 let stored = generation_of(&loaded.activation);
                 if key.as_ref().is_ok_and(|key| key.generation > stored) {
                     // An erasure was interrupted. Only a full activation sees all its records.
-                    let mut activated = self.activate(vec![entity.clone()]).await?;
+                    let mut activated = self
+                        .activate(vec![entity.clone()], LogSync::Awaited)
+                        .await?;
                     loaded.activation = activated.pop().unwrap_or_default();
                     loaded.summary = None;
                 } else {

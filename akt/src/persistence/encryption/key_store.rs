@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use crate::persistence::store::{EntityId, StoreFuture};
+use crate::persistence::store::{EntityId, StoreFuture, StoreProfile};
 
 /// A table of wrapped data keys, one per entity.
 ///
@@ -26,9 +26,8 @@ pub trait KeyStore: Send + Sync + 'static {
     fn list(&self, after: EntityId, limit: usize) -> StoreFuture<'_, Vec<StoredKey>>;
 
     /// Uses the connections of `store` from now on, if possible. Not a public API.
-    #[cfg(feature = "postgres")]
     #[doc(hidden)]
-    fn share_connections(&self, _store: &crate::persistence::PostgresStore) {}
+    fn share_connections(&self, _store: &StoreProfile) {}
 }
 
 /// A row of a [`KeyStore`].

@@ -107,14 +107,16 @@ impl Encryption {
         store: Arc<dyn Store>,
         clock: Arc<WallClock>,
     ) -> Result<Arc<dyn Store>, StoreError> {
-        #[cfg(feature = "postgres")]
-        if let Some(postgres) = store.as_postgres() {
-            self.keys.share_connections(postgres);
-        }
+        self.keys.share_connections(&store.profile());
         let store = store::Encrypted::new(store, self.clone(), clock);
         store.check_keys().await.map_err(StoreError::unwritten)?;
         Ok(Arc::new(store))
     }
+}
+
+/// Converts an epoch of an encrypted store to that of its inner store.
+pub(super) fn inner_epoch(epoch: u64) -> u64 {
+    epoch & ((1 << store::EPOCH_BITS) - 1)
 }
 
 impl fmt::Debug for Encryption {

@@ -12,8 +12,8 @@ use ring::hmac;
 use super::store::{EPOCH_BITS, Encrypted, key_of};
 use crate::persistence::index::hashed_name;
 use crate::persistence::store::{
-    EntityId, FillOutcome, IndexChange, IndexFill, IndexId, IndexRow, IndexScan, ScannedIndex,
-    SecondaryIndexStore, Store, StoreFuture, StoredIndex, ValueRange, Write,
+    EntityId, FillOutcome, IndexChange, IndexFill, IndexId, IndexRow, IndexScan, LogSync,
+    ScannedIndex, SecondaryIndexStore, Store, StoreFuture, StoredIndex, ValueRange, Write,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 
@@ -70,7 +70,7 @@ impl Encrypted {
         if erased.is_empty() {
             return Ok(false);
         }
-        self.activate(erased).await.map(|_| true)
+        self.activate(erased, LogSync::Awaited).await.map(|_| true)
     }
 
     pub(super) fn hash_index_updates(&self, write: &mut Write) {
@@ -133,7 +133,7 @@ impl SecondaryIndexStore for Encrypted {
         Box::pin(async move {
             for row in &mut fill.values {
                 // An erasure raises the inner epoch too, so the generation needs no check.
-                row.epoch &= (1 << EPOCH_BITS) - 1;
+                row.epoch = super::inner_epoch(row.epoch);
                 if let Some(value) = &mut row.value {
                     *value = self.hash_value(&fill.index.kind, &fill.index.name, value);
                 }

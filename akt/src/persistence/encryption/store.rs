@@ -24,8 +24,9 @@ use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
 use crate::persistence::journal::{unavailable, unix_millis};
 use crate::persistence::store::{
-    Activation, Claimed, EntityId, Event, PageLimit, ProjectionStore, Record, SliceRange, Snapshot,
-    Store, StoreFuture, Write, WriteOutcome,
+    Activation, Claim, Claimed, EntityId, Event, LogSync, PageLimit, PollRead, PollResult,
+    ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, StoreProfile, Write,
+    WriteOutcome,
 };
 use crate::persistence::{StoreError, StoreErrorKind};
 use crate::persistence::{generations, listing, retired_key};
@@ -83,7 +84,10 @@ impl Encrypted {
     pub(super) async fn check_keys(&self) -> Result<(), StoreError> {
         let entity = EntityId::new(ENCRYPTION_KIND, Bytes::new());
         for attempt in 0..ATTEMPTS {
-            let found = self.activate(vec![entity.clone()]).await?.pop();
+            let found = self
+                .activate(vec![entity.clone()], LogSync::Awaited)
+                .await?
+                .pop();
             let found = found.unwrap_or_default();
             if let Some(state) = found.snapshot.state {
                 return format::decode::<u64>(&state).map(drop).map_err(|reason| {
@@ -202,10 +206,11 @@ impl Encrypted {
     async fn activate_all(
         &self,
         entities: Vec<EntityId>,
+        sync: LogSync,
     ) -> Result<(Vec<Activation>, bool), StoreError> {
         self.require_keys(&entities).await?;
         // The keys are read second, so they are at least as new as the data.
-        let mut found = self.inner.activate(entities.clone()).await?;
+        let mut found = self.inner.activate(entities.clone(), sync).await?;
         let loaded = entities.iter().zip(&found).collect();
         let keys = self.keys_to_open(loaded).await?;
         let mut is_current = true;
@@ -238,7 +243,7 @@ impl Encrypted {
         if !is_key_of(&key, &write) || write.key_id.take().is_some_and(|id| id != key.id()) {
             return Err(WriteOutcome::Conflict);
         }
-        write.epoch &= (1 << EPOCH_BITS) - 1;
+        write.epoch = super::inner_epoch(write.epoch);
         self.hash_index_updates(&mut write);
         let cipher = key.cipher();
         if let Some(Snapshot {
@@ -344,9 +349,28 @@ impl Store for Encrypted {
         self.inner.id() ^ stable_id(ENCRYPTION_KIND)
     }
 
-    #[cfg(feature = "postgres")]
-    fn as_postgres(&self) -> Option<&crate::persistence::PostgresStore> {
-        self.inner.as_postgres()
+    fn profile(&self) -> StoreProfile {
+        self.inner.profile()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        self.inner.warnings()
+    }
+
+    /// Skips the reads whose results depend on a key. A node polls the inner store instead.
+    fn poll(&self, reads: Vec<PollRead>) -> StoreFuture<'_, Vec<PollResult>> {
+        Box::pin(async move {
+            let mut results = self.inner.poll(reads).await?;
+            for result in &mut results {
+                if matches!(
+                    result,
+                    PollResult::Scan(_) | PollResult::Row(_) | PollResult::Version { .. }
+                ) {
+                    *result = PollResult::Skipped;
+                }
+            }
+            Ok(results)
+        })
     }
 
     fn concurrent_commits(&self) -> usize {
@@ -361,8 +385,8 @@ impl Store for Encrypted {
         self.inner.server_time()
     }
 
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        Box::pin(async move { Ok(self.activate_all(entities).await?.0) })
+    fn activate(&self, entities: Vec<EntityId>, sync: LogSync) -> StoreFuture<'_, Vec<Activation>> {
+        Box::pin(async move { Ok(self.activate_all(entities, sync).await?.0) })
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
@@ -451,21 +475,19 @@ impl Store for Encrypted {
         })
     }
 
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
-        self.inner.claim(kind, now, until, limit)
+    fn claim<'a>(&'a self, claim: Claim<'a>) -> StoreFuture<'a, Claimed> {
+        self.inner.claim(claim)
     }
 
     fn erase<'a>(&'a self, entity: &'a EntityId) -> StoreFuture<'a, ()> {
         Box::pin(async move {
             self.encryption.destroy(entity).await?;
             for attempt in 0..ATTEMPTS {
-                if self.activate_all(vec![entity.clone()]).await?.1 {
+                if self
+                    .activate_all(vec![entity.clone()], LogSync::Awaited)
+                    .await?
+                    .1
+                {
                     return Ok(());
                 }
                 back_off(attempt).await;

@@ -71,9 +71,6 @@ impl Journal {
         describe: fn(&mut StoredSchema),
     ) -> Result<(), StoreError> {
         let store = &*self.connect().await?.store;
-        let Some(inspectable) = store.inspectable() else {
-            return Ok(());
-        };
         // The lock is held throughout, or actors that start together would fence each other's records.
         let mut recorded = self.recorded_types.0.lock().await;
         let actor_type = (Arc::clone(kind), describe as usize);
@@ -89,7 +86,7 @@ impl Journal {
         let releases = Releases::decode(stored_record(store, &key).await?);
         if let Some(rename) = releases.undeclared_rename(&current)
             && !super::is_accepted(system, kind)
-            && first_actor(inspectable, kind).await?.is_some()
+            && first_actor(store, kind).await?.is_some()
         {
             return Err(super::mismatch(kind, &rename.describe_undeclared()));
         }

@@ -6,7 +6,7 @@ use crate::actor::StoreError;
 use crate::persistence::Store;
 use crate::persistence::format::{SCHEMA_KIND, rejected};
 use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::store::{EntityId, Snapshot, Write, WriteOutcome};
+use crate::persistence::store::{EntityId, LogSync, Snapshot, Write, WriteOutcome};
 
 fn record_id(key: &str) -> EntityId {
     EntityId::new(SCHEMA_KIND, key.to_owned())
@@ -28,7 +28,9 @@ pub(in crate::persistence) async fn begin_write(
     replace: impl FnOnce(Option<Bytes>) -> Result<Bytes, StoreError>,
 ) -> Result<Write, StoreError> {
     let id = record_id(key);
-    let row = bounded(store.activate(vec![id.clone()])).await?.pop();
+    let row = bounded(store.activate(vec![id.clone()], LogSync::Awaited))
+        .await?
+        .pop();
     let row = row.unwrap_or_default();
     let mut write = Write::new(id, row.epoch, row.sequence);
     let state = Some(replace(row.snapshot.state)?);

@@ -141,12 +141,16 @@ mod tests {
     use super::*;
     use crate::persistence::MemoryStore;
     use crate::persistence::index::IndexSpec;
+    use crate::persistence::store::LogSync;
 
     /// Returns how often a claim is submitted if the first `conflicts` attempts conflict.
     async fn attempts(epoch: u64, conflicts: usize) -> usize {
         let store = MemoryStore::new();
         let entity = EntityId::new("Room", vec![1]);
-        store.activate(vec![entity.clone()]).await.unwrap();
+        store
+            .activate(vec![entity.clone()], LogSync::Awaited)
+            .await
+            .unwrap();
         let claim = IndexChange::Claim(Bytes::from_static(b"a"));
         let mut write = Write::new(entity, epoch, 0);
         write.indexes = vec![IndexSpec::new::<u8>("slug", true, 1).update(claim)];

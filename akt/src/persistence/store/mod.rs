@@ -18,8 +18,10 @@ pub(crate) mod manifest;
 pub(super) mod memory;
 mod page;
 mod partial;
+mod poll;
 #[cfg(feature = "postgres")]
 pub(super) mod postgres;
+mod profile;
 mod projections;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(super) mod schema;
@@ -29,6 +31,7 @@ mod sql_text;
 #[cfg(feature = "sqlite")]
 pub(super) mod sqlite;
 
+use std::ops::RangeInclusive;
 use std::pin::Pin;
 use std::sync::Arc;
 
@@ -41,6 +44,8 @@ use self::inspect::FIRST_NAME;
 pub(crate) use self::inspect::epoch_floor;
 pub use self::inspect::{InspectableStore, KindUsage, ListedEntity};
 pub use self::page::{DuePage, PageLimit};
+pub use self::poll::{PollRead, PollResult};
+pub use self::profile::StoreProfile;
 pub(crate) use self::projections::positions;
 pub use self::projections::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
@@ -87,22 +92,22 @@ pub trait Store:
     /// the store has no clock of its own.
     fn server_time(&self) -> StoreFuture<'_, Option<u64>>;
 
-    /// Returns the PostgreSQL store that runs this store's operations. Not a public API.
-    #[cfg(feature = "postgres")]
-    #[doc(hidden)]
-    fn as_postgres(&self) -> Option<&super::PostgresStore> {
-        None
-    }
+    /// Says whether the store is embedded or remote. A store that wraps another returns the inner profile.
+    fn profile(&self) -> StoreProfile;
 
-    /// Returns this store if it is a memory store, which reports its changes. Not a public API.
-    #[doc(hidden)]
-    fn as_memory(&self) -> Option<&super::MemoryStore> {
-        None
-    }
+    /// Describes the conditions that need an operator, which the admin server shows.
+    fn warnings(&self) -> Vec<String>;
 
-    /// Durably increments the epoch of each entity, creating it if necessary, and then reads it.
+    /// Runs the periodic reads of one tick, and returns a result for each, in the same order. A node calls
+    /// this at most every 250 ms, and only if the store is [remote](StoreProfile::remote).
+    ///
+    /// The store should run them in one request, and may [skip](PollResult::Skipped) any. It must not
+    /// cache results. If the call fails, all reads count as skipped.
+    fn poll(&self, reads: Vec<PollRead>) -> StoreFuture<'_, Vec<PollResult>>;
+
+    /// Increments the epoch of each entity, creating it if necessary, and then reads it.
     /// The entities are distinct, and the results are in the same order.
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>>;
+    fn activate(&self, entities: Vec<EntityId>, sync: LogSync) -> StoreFuture<'_, Vec<Activation>>;
 
     /// Durably applies each write whose epoch and sequence match its entity's. Each write is
     /// atomic. The entities are distinct, and the outcomes are in the same order.
@@ -163,15 +168,9 @@ pub trait Store:
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>>;
 
-    /// Finds the `limit` records of `kind` with the earliest [wake times](Write::wake_time) up to
-    /// `now`, and sets those times to `until`. This should use an index.
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed>;
+    /// Finds the due records of a kind that have the earliest [wake times](Write::wake_time), and postpones
+    /// those times. This should use an index.
+    fn claim<'a>(&'a self, claim: Claim<'a>) -> StoreFuture<'a, Claimed>;
 
     /// Destroys the key of `entity`, deletes its data and supersedes its activation. This is
     /// [`StoreFeature::Erasure`], which only an encrypted store has.
@@ -211,6 +210,16 @@ pub struct Snapshot {
     pub state: Option<Bytes>,
     /// The number of the last event that the state includes, or 0.
     pub event: u64,
+}
+
+/// Whether [`Store::activate`] must make the new epochs durable before it returns.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum LogSync {
+    /// It must.
+    Awaited,
+    /// It may return once all nodes see the epochs, if a later commit of the entity also makes them
+    /// durable. A store may treat this like `Awaited`.
+    Deferred,
 }
 
 /// An entity, as read after its epoch was raised.
@@ -372,6 +381,37 @@ pub struct Event {
     pub time: u64,
     /// The serialized event.
     pub data: Bytes,
+}
+
+/// The argument of [`Store::claim`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Claim<'a> {
+    /// The kind of the records' owners.
+    pub kind: &'a str,
+    /// The latest wake time that is due.
+    pub now: u64,
+    /// The new wake time of the claimed records.
+    pub until: u64,
+    /// The most records to claim.
+    pub limit: usize,
+    /// The store may ignore the records whose wake time is outside of this range, also for
+    /// [`Claimed::next`]. That spares it the index entries of deleted records.
+    pub wake_times: RangeInclusive<u64>,
+}
+
+impl<'a> Claim<'a> {
+    /// Creates a claim that covers all wake times.
+    #[must_use]
+    pub fn new(kind: &'a str, now: u64, until: u64, limit: usize) -> Self {
+        Self {
+            kind,
+            now,
+            until,
+            limit,
+            wake_times: 0..=i64::MAX.cast_unsigned(),
+        }
+    }
 }
 
 /// The result of [`Store::claim`].

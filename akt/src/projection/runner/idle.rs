@@ -4,7 +4,8 @@ use super::Runner;
 use crate::base::limits::PROJECTION_POLL_INTERVAL;
 use crate::base::time;
 use crate::persistence::journal::Journal;
-use crate::persistence::polling::{self, TICK};
+use crate::persistence::polling::TICK;
+use crate::persistence::store::{PollRead, PollResult};
 use crate::projection::record::{Mode, Record};
 
 impl Runner {
@@ -22,17 +23,24 @@ impl Runner {
     /// Waits for events, a signal or the next poll. A changed record is left to an ordinary reload.
     pub(super) async fn wait_merged(&mut self) {
         let store = &*self.store;
+        let journal = Journal::of(self.cluster.system());
         let name = self.definition.options.name;
         let pause = self.reload_at.saturating_duration_since(time::now() + TICK);
         let poll = Box::pin(async move {
             time::sleep(pause).await;
-            polling::merged(TICK, Record::load(store, Some(name))).await
+            match journal
+                .poll(TICK, PollRead::Projection(name.to_owned()))
+                .await
+            {
+                PollResult::Projection(stored) => Record::decode(*stored?).ok(),
+                _ => Record::load(store, Some(name)).await.ok()?.pop(),
+            }
         });
         let polled = tokio::select! {
             biased;
             Ok(()) = self.signal.changed() => None,
             () = self.heads.changed() => return,
-            records = poll => records.unwrap_or_default().pop(),
+            record = poll => record,
         };
         self.reload_at = time::now();
         if let Some(record) = polled

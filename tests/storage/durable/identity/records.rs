@@ -1,5 +1,6 @@
 //! The stored records that the check compares a release with.
 
+use akt::persistence::store::LogSync;
 use akt::projection::Projection;
 
 use super::*;
@@ -11,7 +12,7 @@ async fn load_golden(store: &MemoryStore, key: &'static str, file: &str) {
     let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
     if may_write && !std::fs::exists(&path).unwrap() {
         let row = store
-            .activate(vec![record.clone()])
+            .activate(vec![record.clone()], LogSync::Awaited)
             .await
             .unwrap()
             .remove(0);

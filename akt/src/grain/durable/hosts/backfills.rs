@@ -8,6 +8,7 @@
 //! its write has given the row, and counts as empty at any other.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 
@@ -15,7 +16,10 @@ use super::list::{self, ATTEMPTS, BACKOFF, HostRecord};
 use crate::actor::StoreError;
 use crate::base::time;
 use crate::persistence::format;
-use crate::persistence::store::{Activation, Snapshot, Store, Write, WriteOutcome};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{
+    Activation, PollRead, PollResult, Snapshot, Store, Write, WriteOutcome,
+};
 use crate::wire::KindId;
 
 /// One pass over the entities of a kind.
@@ -77,9 +81,24 @@ impl Backfills {
     }
 }
 
-/// Returns the kind's backfill, unless none has begun since a host last omitted its changes.
-pub(crate) async fn current(store: &dyn Store, kind: &str) -> Result<Option<Backfill>, StoreError> {
-    let row = store.read(&list::entity()).await?;
+/// Returns the kind's backfill, unless none has begun since a host last omitted its changes. It waits up
+/// to `slack` for the next poll.
+pub(crate) async fn current(
+    journal: &Journal,
+    slack: Duration,
+    kind: &str,
+) -> Result<Option<Backfill>, StoreError> {
+    let row = match journal.poll(slack, PollRead::Row(list::entity())).await {
+        PollResult::Row(row) => row,
+        _ => {
+            journal
+                .connect()
+                .await?
+                .unencrypted
+                .read(&list::entity())
+                .await?
+        }
+    };
     let mut backfills = Backfills::of(&row.unwrap_or_default());
     Ok(backfills.0.remove(&KindId::of(kind)))
 }

@@ -12,9 +12,11 @@ use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::persistence::data::StoredKind;
 use crate::persistence::format::HOSTS_KIND;
-use crate::persistence::journal::unavailable;
+use crate::persistence::journal::{Journal, unavailable};
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{Activation, EntityId, Record, RecordId, Store, WriteOutcome};
+use crate::persistence::store::{
+    Activation, EntityId, LogSync, PollRead, PollResult, Record, RecordId, Store, WriteOutcome,
+};
 use crate::remote::cbor;
 use crate::wire::KindId;
 
@@ -144,6 +146,20 @@ pub(super) async fn read(store: &dyn Store) -> Result<Vec<Record>, StoreError> {
     store.scan(&list, &start, &end, HOSTS_MAX).await
 }
 
+/// Like [`read`], but waits up to `slack` for the next poll.
+pub(super) async fn poll(journal: &Journal, slack: Duration) -> Result<Vec<Record>, StoreError> {
+    let scan = PollRead::Scan {
+        entity: entity(),
+        after: vec![RecordKind::Host.prefix()].into(),
+        before: RecordKind::Host.end().to_vec().into(),
+        limit: HOSTS_MAX,
+    };
+    match journal.poll(slack, scan).await {
+        PollResult::Scan(records) => Ok(records),
+        _ => read(&*journal.connect().await?.unencrypted).await,
+    }
+}
+
 pub(super) async fn put(
     store: &dyn Store,
     name: &Bytes,
@@ -179,7 +195,10 @@ pub(super) async fn row(store: &dyn Store) -> Result<Activation, StoreError> {
     if let Some(row) = store.read(&entity()).await? {
         return Ok(row);
     }
-    let created = store.activate(vec![entity()]).await?.pop();
+    let created = store
+        .activate(vec![entity()], LogSync::Awaited)
+        .await?
+        .pop();
     Ok(created.unwrap_or_default())
 }
 

@@ -16,7 +16,6 @@ use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::journal::{Journal, bounded};
 use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
-use crate::persistence::polling;
 use crate::persistence::store::{Record, Store};
 use crate::wire::KindId;
 
@@ -160,7 +159,7 @@ impl Monitor {
         } else {
             self.journal.poll_slack()
         };
-        let mut records = polling::merged(slack, list::read(store)).await?;
+        let mut records = list::poll(&self.journal, slack).await?;
         if !records.iter().any(|record| record.name == self.name) {
             self.journal.sharing.set_unlisted();
             self.write_heartbeat(store).await?;

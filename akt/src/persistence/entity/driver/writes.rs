@@ -7,11 +7,10 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
 use crate::persistence::entity::proto::{Epoch, Submission, write_size};
-use crate::persistence::epochs::Commit;
 use crate::persistence::index::{has_claims, submit_claim};
 use crate::persistence::journal::{superseded, unavailable};
 use crate::persistence::restore::Confirmed;
-use crate::persistence::store::{Activation, EntityId, Write, WriteOutcome};
+use crate::persistence::store::{Activation, EntityId, LogSync, Write, WriteOutcome};
 
 /// How often one write takes the epoch back. Each previous owner can raise it only once.
 const RECLAIMS: usize = 3;
@@ -77,9 +76,9 @@ pub(super) async fn complete_and_write(
     // See `persistence::epochs` for who may defer the commit of an epoch.
     let may_defer = entity.actor.base().owner().is_some() && !entity.is_strict();
     let creation = if may_defer {
-        Commit::Deferred
+        LogSync::Deferred
     } else {
-        Commit::Awaited
+        LogSync::Awaited
     };
     let erase_from = entity.carried.lock().take_erasure();
     if let Some(from) = erase_from
@@ -101,7 +100,7 @@ pub(super) async fn complete_and_write(
 pub(crate) async fn complete(
     entity: &Entity,
     submission: &mut Submission,
-    creation: Commit,
+    creation: LogSync,
 ) -> Result<(), StoreError> {
     entity.codec().list_indexes(submission);
     submission.write.time = entity.now();
@@ -122,9 +121,9 @@ pub(crate) async fn complete(
     Ok(())
 }
 
-async fn raise_epoch(entity: &Entity, commit: Commit) -> Result<Activation, StoreError> {
+async fn raise_epoch(entity: &Entity, sync: LogSync) -> Result<Activation, StoreError> {
     let activations = &entity.journal.connect().await?.activations;
-    activations.raise_with(&entity.id, commit).await
+    activations.raise_with(&entity.id, sync).await
 }
 
 /// Creates the row of an entity that had none when it was loaded, and returns its epoch.
@@ -133,8 +132,8 @@ async fn raise_epoch(entity: &Entity, commit: Commit) -> Result<Activation, Stor
 /// still the owner once the row exists, every later load finds the row and raises its epoch.
 /// If two activations both find the sequence at 0, the second has raised the epoch above the
 /// first's, whose write then conflicts.
-async fn create_row(entity: &Entity, commit: Commit) -> Result<Epoch, StoreError> {
-    let stored = raise_epoch(entity, commit).await?;
+async fn create_row(entity: &Entity, sync: LogSync) -> Result<Epoch, StoreError> {
+    let stored = raise_epoch(entity, sync).await?;
     let key_id = entity.journal.take_key_id(&entity.id);
     let mut core = entity.core();
     let detail = if !core.take_epoch(&stored) {
@@ -162,7 +161,7 @@ pub(crate) async fn write_as_owner(
             Err(error) if error.kind() == StoreErrorKind::Superseded && is_owner() => error,
             result => return result,
         };
-        let raised = raise_epoch(entity, Commit::Awaited).await;
+        let raised = raise_epoch(entity, LogSync::Awaited).await;
         let stored = raised.map_err(StoreError::unwritten)?;
         if !is_owner() || !entity.core().take_epoch(&stored) {
             return Err(conflict);

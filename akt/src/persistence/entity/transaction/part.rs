@@ -19,9 +19,8 @@ use crate::base::limits::TRANSACTION_READ_CHECKS;
 use crate::base::rng::Rng;
 use crate::persistence::entity::driver::writes::{WriteNotice, complete, no_key, write_as_owner};
 use crate::persistence::entity::proto::{Epoch, Found, ReminderChanges, is_error, write_size};
-use crate::persistence::epochs::Commit;
 use crate::persistence::journal::{bounded, superseded};
-use crate::persistence::store::{EntityId, Write, WriteOutcome};
+use crate::persistence::store::{EntityId, LogSync, Write, WriteOutcome};
 use crate::persistence::unchanged;
 
 pub(crate) fn conflict() -> StoreError {
@@ -150,7 +149,7 @@ impl Part {
             let marked = Box::pin(unchanged::mark(&entity.journal, &mut submission.write));
             marked.await.map_err(StoreError::unwritten)?;
         }
-        complete(entity, &mut submission, Commit::Awaited).await?;
+        complete(entity, &mut submission, LogSync::Awaited).await?;
         self.prepared = Some(Prepared {
             notice: WriteNotice::of(entity, &submission.write),
             reminders: ReminderChanges::of(&submission.write),

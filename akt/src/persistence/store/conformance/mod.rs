@@ -4,6 +4,7 @@ mod entries;
 mod indexed;
 mod inspect;
 mod pages;
+mod polls;
 mod projections;
 mod secondary;
 mod transactions;
@@ -12,7 +13,9 @@ use bytes::Bytes;
 use futures_util::future::{try_join, try_join_all};
 
 use super::WriteOutcome::{Committed, Conflict};
-use super::{Activation, EntityId, Event, Record, SliceRange, Snapshot, Store, Write};
+use super::{
+    Activation, Claim, EntityId, Event, LogSync, Record, SliceRange, Snapshot, Store, Write,
+};
 use crate::actor::StoreError;
 use crate::base::limits::{DURABLE_STATE_BYTES, GRAIN_KEY_BYTES};
 use crate::base::rng::Rng;
@@ -50,12 +53,13 @@ pub async fn check(store: &dyn Store, other: &dyn Store) -> Result<(), StoreErro
 
     Box::pin(entries::check(store, other)).await?;
     Box::pin(pages::check(store)).await?;
+    Box::pin(polls::check(store, other)).await?;
     arbitrary_bytes(store).await?;
     Box::pin(secondary::check(store, other)).await
 }
 
 async fn activate(store: &dyn Store, id: &EntityId) -> Checked<Activation> {
-    let mut found = store.activate(vec![id.clone()]).await?;
+    let mut found = store.activate(vec![id.clone()], LogSync::Awaited).await?;
     assert_eq!(found.len(), 1, "one result per entity");
     Ok(found.remove(0))
 }
@@ -283,7 +287,7 @@ async fn records(store: &dyn Store) -> Checked {
     assert_eq!(activate(store, &id).await?.records, [plain]);
 
     assert_eq!(
-        store.claim("other", 99, 100, 9).await?,
+        store.claim(Claim::new("other", 99, 100, 9)).await?,
         super::Claimed::default()
     );
     for (now, keys, next) in [
@@ -293,7 +297,7 @@ async fn records(store: &dyn Store) -> Checked {
         (20, "", 30),
         (30, "a", 100),
     ] {
-        let claimed = store.claim("records", now, 100, 1).await?;
+        let claimed = store.claim(Claim::new("records", now, 100, 1)).await?;
         assert_eq!(
             (claimed.keys.concat(), claimed.next),
             (keys.into(), Some(next)),
@@ -317,7 +321,10 @@ async fn records(store: &dyn Store) -> Checked {
     .await?;
     assert_eq!(store.due(&id, 99, 9).await?, put);
     assert_eq!(store.due(&target, 99, 9).await?.len(), 1);
-    assert_eq!(store.claim("records", 0, 100, 9).await?.next, Some(50));
+    assert_eq!(
+        store.claim(Claim::new("records", 0, 100, 9)).await?.next,
+        Some(50)
+    );
     Ok(())
 }
 
@@ -368,7 +375,7 @@ async fn arbitrary_bytes(store: &dyn Store) -> Checked {
         vec![Committed; ids.len()]
     );
     let found = store
-        .activate(ids)
+        .activate(ids, LogSync::Awaited)
         .await?
         .into_iter()
         .map(|found| (found.epoch, Some(found.snapshot), found.records));

@@ -17,14 +17,14 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::{
-    Activation, Claimed, ENTRY_PREFIX, EntityId, Event, PageLimit, ProjectionStore, Record,
-    SliceRange, Store, StoreFeature, StoreFuture, StoredProjection, Write, WriteOutcome,
+    Activation, Claim, Claimed, ENTRY_PREFIX, EntityId, Event, LogSync, PageLimit, PollRead,
+    PollResult, ProjectionStore, Record, SliceRange, Store, StoreFeature, StoreFuture,
+    StoreProfile, StoredProjection, Write, WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{POSTGRES_POOL_SIZE, STORE_BATCH_BYTES};
 use crate::base::rng::Rng;
 use crate::base::time;
-use crate::persistence::epochs;
 use crate::persistence::format::HOSTS_KIND;
 use crate::persistence::journal::unavailable;
 
@@ -186,10 +186,6 @@ impl MemoryStore {
     #[must_use]
     pub fn commits(&self) -> u64 {
         self.data.lock().commits
-    }
-
-    pub(in crate::persistence) fn changes(&self) -> watch::Receiver<()> {
-        self.changes.subscribe()
     }
 
     /// Waits until there is no such fault, and returns the one that there is then.
@@ -382,8 +378,19 @@ impl Store for MemoryStore {
         self.id
     }
 
-    fn as_memory(&self) -> Option<&Self> {
-        Some(self)
+    fn profile(&self) -> StoreProfile {
+        StoreProfile {
+            changes: Some(self.changes.subscribe()),
+            ..StoreProfile::embedded()
+        }
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn poll(&self, reads: Vec<PollRead>) -> StoreFuture<'_, Vec<PollResult>> {
+        Box::pin(async move { Ok(vec![PollResult::Skipped; reads.len()]) })
     }
 
     fn concurrent_commits(&self) -> usize {
@@ -401,7 +408,7 @@ impl Store for MemoryStore {
         Box::pin(async { Ok(None) })
     }
 
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+    fn activate(&self, entities: Vec<EntityId>, sync: LogSync) -> StoreFuture<'_, Vec<Activation>> {
         let raised = self.run(move |data| {
             let activate = |id: &EntityId| {
                 let sweep =
@@ -428,7 +435,7 @@ impl Store for MemoryStore {
             entities.iter().map(activate).collect()
         });
         Box::pin(async move {
-            if !epochs::may_defer() {
+            if sync == LogSync::Awaited {
                 self.wait_for_commit().await;
             }
             raised.await
@@ -518,13 +525,14 @@ impl Store for MemoryStore {
         })
     }
 
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
+    fn claim<'a>(&'a self, claim: Claim<'a>) -> StoreFuture<'a, Claimed> {
+        let Claim {
+            kind,
+            now,
+            until,
+            limit,
+            ..
+        } = claim;
         Box::pin(async move {
             self.reach().await?;
             let data = &mut *self.data.lock();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
-use super::{PostgresStore, activation, entity, polls, record};
+use super::{PostgresStore, activation, entity, record};
 use crate::persistence::store::{
     DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId, StoreFuture, int,
 };
@@ -67,9 +67,6 @@ impl IndexedStore for PostgresStore {
                 WHERE (kind, key, name) = (w.kind, w.key, w.name) OFFSET 0
             ) r";
         Box::pin(async move {
-            if let Some(found) = polls::find(&self.readers, &records).await {
-                return Ok(found);
-            }
             let kinds: Vec<_> = records.iter().map(|id| &*id.entity.kind).collect();
             let keys: Vec<_> = records.iter().map(|id| &*id.entity.key).collect();
             let names: Vec<_> = records.iter().map(|id| &*id.name).collect();
@@ -90,9 +87,6 @@ impl IndexedStore for PostgresStore {
             SELECT kind, key, name, data, due FROM akt_records
             WHERE kind = $1 AND key = $2 AND name > $3 AND name < $4 ORDER BY name LIMIT $5";
         Box::pin(async move {
-            if let Some(records) = polls::scan(&self.readers, entity, after, before, limit).await {
-                return Ok(records);
-            }
             let kind = &*entity.kind;
             let key = &*entity.key;
             let limit = int(limit);

@@ -3,7 +3,7 @@
 use tokio_postgres::Row;
 
 use super::error::classify;
-use super::{PostgresStore, activation, bytes, number, polls, record};
+use super::{PostgresStore, activation, bytes, number, record};
 use crate::base::limits::STORE_USAGE_TIMEOUT;
 use crate::persistence::store::inspect::{SELECT_KINDS, SELECT_LISTED, SELECT_USAGE};
 use crate::persistence::store::{
@@ -67,9 +67,6 @@ impl InspectableStore for PostgresStore {
         limit: usize,
     ) -> StoreFuture<'a, Vec<ListedEntity>> {
         Box::pin(async move {
-            if let Some(page) = polls::list(&self.readers, kind, from, limit).await {
-                return Ok(page);
-            }
             let limit = int(limit);
             self.readers
                 .query_map(SELECT_LISTED, &[&FIRST_NAME, &kind, &from, &limit], listed)
@@ -82,9 +79,6 @@ impl InspectableStore for PostgresStore {
             SELECT kind, key, epoch, sequence, last_event, state_event, state FROM akt_entities
             WHERE kind = $1 AND key = $2";
         Box::pin(async move {
-            if let Some(row) = polls::entity_row(&self.readers, entity).await {
-                return Ok(Some(row));
-            }
             let kind = &*entity.kind;
             let key = &*entity.key;
             let rows = self.readers.query(SELECT, &[&kind, &key]).await?;

@@ -12,12 +12,12 @@ use super::connection::Profile;
 use super::migrate::migrate;
 use super::password::Password;
 use super::pool::{Database, Pool};
-use super::{PostgresStore, bytes, entity, number, polls};
+use super::{bytes, entity, number};
 use crate::actor::StoreError;
 use crate::persistence::encryption::{KeyStore, StoredKey};
 use crate::persistence::startup;
 use crate::persistence::store::schema::{Schema, Script};
-use crate::persistence::store::{EntityId, StoreFuture, int};
+use crate::persistence::store::{EntityId, StoreFuture, StoreProfile, int};
 
 const SCHEMA: Schema = Schema {
     meta: "akt_keys_meta",
@@ -91,7 +91,7 @@ impl PostgresKeyStore {
         // On a full server, this connection would keep the store from opening its first.
         database.budget.close_idle_for(Duration::ZERO);
         let table = format!("{}.akt_keys", database.namespace.quoted);
-        database.polls.key_table.get_or_init(|| table.clone());
+
         Ok(Self {
             own,
             shared: Arc::default(),
@@ -114,13 +114,16 @@ fn stored_key(row: &Row) -> StoredKey {
 }
 
 impl KeyStore for PostgresKeyStore {
-    fn share_connections(&self, store: &PostgresStore) {
+    fn share_connections(&self, store: &StoreProfile) {
+        let connections = store.connections.clone();
+        let Some(other) = connections.and_then(|it| it.downcast::<Database>().ok()) else {
+            return;
+        };
         let own = &self.own.database;
-        let other = &store.writers.database;
         if own.connector.settings.identity == other.connector.settings.identity
-            && *other.polls.key_table.get_or_init(|| self.table.clone()) == self.table
+            && *other.key_table.get_or_init(|| self.table.clone()) == self.table
         {
-            *self.shared.lock() = Arc::downgrade(other);
+            *self.shared.lock() = Arc::downgrade(&other);
             own.budget.close_idle_for(Duration::ZERO);
         }
     }
@@ -134,13 +137,9 @@ impl KeyStore for PostgresKeyStore {
             self.table
         );
         Box::pin(async move {
-            let pool = self.pool();
-            if let Some(found) = polls::keys(&pool, &entities).await {
-                return Ok(found);
-            }
             let (kinds, keys): (Vec<_>, Vec<_>) =
                 entities.iter().map(|id| (&*id.kind, &*id.key)).unzip();
-            let rows = pool.query(&sql, &[&kinds, &keys]).await?;
+            let rows = self.pool().query(&sql, &[&kinds, &keys]).await?;
             Ok(rows.iter().map(stored_key).collect())
         })
     }

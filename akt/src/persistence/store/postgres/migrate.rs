@@ -6,9 +6,9 @@ use tokio_postgres::types::{ToSql, Type};
 
 use super::error::{classify, is_full};
 use super::maintenance::Conflicts;
+use super::owners;
 use super::pool::{Database, Pool};
 use super::settings::PoolMode;
-use super::{objects, owners};
 use crate::actor::StoreError;
 use crate::base::limits::{POSTGRES_LOCK_TIMEOUT, POSTGRES_MAINTENANCE_WAIT};
 use crate::base::time;
@@ -30,6 +30,8 @@ const TABLES: &[&str] = &[
 
 /// The SQLSTATE with which `lock_out.sql` reports another session.
 const OBJECT_IN_USE: &str = "55006";
+
+const INSUFFICIENT_PRIVILEGE: &str = "42501";
 
 /// How long a node waits for a new index before it starts without it.
 const INDEX_WAIT: Duration = Duration::from_secs(1);
@@ -58,13 +60,29 @@ pub(super) async fn migrate(pool: &Pool, schema: &Schema, key: &str) -> Result<(
             time::sleep(delays.advance()).await;
         } else if is_in_use {
             return Err(in_use(error.detail()));
-        } else if current.version == 0 {
-            return Err(error);
         } else {
-            return Err(objects::explain(error, "migrate the store"));
+            return Err(explain_privileges(error, current));
         }
     }
     Ok(())
+}
+
+/// Names the privileges that a migration from `installed` needs, if the role lacks one.
+fn explain_privileges(error: StoreError, installed: Installed) -> StoreError {
+    if error.sqlstate() != Some(INSUFFICIENT_PRIVILEGE) {
+        return error;
+    }
+    let (action, needed) = match installed.version {
+        0 => ("create", "`USAGE` and `CREATE` on the schema"),
+        _ => (
+            "migrate",
+            "ownership of the `akt_*` tables and `CREATE` on their schema",
+        ),
+    };
+    error.with_detail(format_args!(
+        "cannot {action} akt's tables: {}; start one node with a role that has {needed}",
+        error.detail()
+    ))
 }
 
 /// Reads the numbers, after waiting for another node that is migrating the store.

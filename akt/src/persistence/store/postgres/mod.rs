@@ -62,14 +62,15 @@ use self::slices::LockedSlices;
 use self::vacuum::VacuumCheck;
 use super::schema::{Schema, Script};
 use super::{
-    Activation, Claimed, EntityId, Event, PageLimit, ProjectionStore, Record, SliceRange, Snapshot,
-    Store, StoreFeature, StoreFuture, Write, WriteOutcome, int,
+    Activation, Claim, Claimed, EntityId, Event, LogSync, PageLimit, PollRead, PollResult,
+    ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFeature, StoreFuture, StoreProfile,
+    Write, WriteOutcome, int,
 };
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::dispatch::task;
 use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::{epochs, polling, startup};
+use crate::persistence::startup;
 
 const SCHEMA: Schema = Schema {
     meta: "akt_meta",
@@ -90,7 +91,7 @@ const SCHEMA: Schema = Schema {
 /// It adds a connection when statements have waited 20 ms within a second, or a whole second if fewer than 10 and
 /// less than a tenth of `max_connections` are free. After a refusal (SQLSTATE 53300), it closes one, except its
 /// last, and adds none for 5 s. Commits overlap if they take 2 ms or more, or if many writes wait. Idle polls are
-/// merged into one statement, unless another store wraps this one.
+/// merged into one statement.
 ///
 /// A batch waits 100 ms for an entity's row, 250 ms for one of a kind's 1,024 advisory locks for unique values, and
 /// 1 s for a row of `akt_slices` that no commit holds. It is then halved until the blocked writes are alone, which
@@ -168,18 +169,6 @@ impl PostgresStore {
     /// Like [`connect`](Self::connect), but leaves retries to the caller.
     pub(in crate::persistence) async fn connect_once(url: &str) -> Result<Self, StoreError> {
         Box::pin(Self::try_open(url, None)).await
-    }
-
-    /// Describes the conditions of the server that need an operator.
-    pub(in crate::persistence) fn warnings(&self) -> Vec<String> {
-        let database = &self.writers.database;
-        let starvation = database.budget.starvation.current();
-        starvation
-            .into_iter()
-            .chain(self.vacuum.warning.current())
-            .chain(database.objects.warning.current())
-            .chain(database.blocked_jobs.warnings())
-            .collect()
     }
 
     /// Starts the periodic checks, which only writes make necessary.
@@ -291,8 +280,27 @@ impl Store for PostgresStore {
         self.id
     }
 
-    fn as_postgres(&self) -> Option<&Self> {
-        Some(self)
+    fn profile(&self) -> StoreProfile {
+        let database: Arc<Database> = Arc::clone(&self.writers.database);
+        StoreProfile {
+            connections: Some(database),
+            ..StoreProfile::remote()
+        }
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let database = &self.writers.database;
+        let starvation = database.budget.starvation.current();
+        starvation
+            .into_iter()
+            .chain(self.vacuum.warning.current())
+            .chain(database.objects.warning.current())
+            .chain(database.blocked_jobs.warnings())
+            .collect()
+    }
+
+    fn poll(&self, reads: Vec<PollRead>) -> StoreFuture<'_, Vec<PollResult>> {
+        Box::pin(polls::run(&self.readers, reads))
     }
 
     fn concurrent_commits(&self) -> usize {
@@ -314,7 +322,7 @@ impl Store for PostgresStore {
         0
     }
 
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
+    fn activate(&self, entities: Vec<EntityId>, sync: LogSync) -> StoreFuture<'_, Vec<Activation>> {
         // This returns little, because the server cannot commit while a paused client leaves a
         // large result unread.
         const RAISE: &str = "
@@ -342,7 +350,7 @@ impl Store for PostgresStore {
             let mut sorted: Vec<_> = entities.iter().map(|id| (&*id.kind, &*id.key)).collect();
             sorted.sort();
             let (kinds, keys): (Vec<_>, Vec<_>) = sorted.into_iter().unzip();
-            let defers = epochs::may_defer();
+            let defers = sync == LogSync::Deferred;
             let raised = self.readers.query(RAISE, &[&kinds, &keys, &defers]).await?;
             let epochs: Option<Vec<i64>> = raised.first().and_then(|row| row.get(0));
             let rows = self.readers.query(READ, &[&kinds, &keys, &epochs]).await?;
@@ -467,13 +475,7 @@ impl Store for PostgresStore {
         })
     }
 
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
+    fn claim<'a>(&'a self, claim: Claim<'a>) -> StoreFuture<'a, Claimed> {
         const CLAIM: &str = "
             WITH found (relation, id) AS MATERIALIZED (
                 SELECT tableoid, ctid FROM akt_records WHERE kind = $1 AND wake BETWEEN $5 AND $2
@@ -482,10 +484,13 @@ impl Store for PostgresStore {
         const NEXT: &str = "
             SELECT wake FROM akt_records WHERE kind = $1 AND wake BETWEEN $2 AND $3 ORDER BY wake LIMIT 1";
         Box::pin(async move {
-            if let Some(claimed) = polls::empty_claim(&self.readers, kind, now).await {
-                return Ok(claimed);
-            }
-            let wake_times = polling::wake_times();
+            let Claim {
+                kind,
+                now,
+                until,
+                limit,
+                wake_times,
+            } = claim;
             let first = int(*wake_times.start());
             let last = int(*wake_times.end());
             let claimed = self

@@ -1,6 +1,6 @@
 //! Opens the connections of a [`Budget`], and runs statements on them.
 
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, SemaphorePermit};
@@ -16,7 +16,7 @@ use super::maintenance::BlockedJobs;
 use super::namespace::Namespace;
 use super::objects::ObjectCheck;
 use super::password::Password;
-use super::polls::Polls;
+
 use super::secondary::IndexTables;
 use super::settings::{PoolMode, PoolSettings, Settings};
 use super::transaction::Transaction;
@@ -79,7 +79,8 @@ pub(super) struct Database {
     /// The setting for the connections that write states and events.
     compression: Option<&'static str>,
     pub(super) budget: Budget,
-    pub(super) polls: Polls,
+    /// The qualified name of the table of the key store that shares these connections.
+    pub(super) key_table: OnceLock<String>,
     pub(super) index_tables: IndexTables,
     pub(super) objects: ObjectCheck,
     pub(super) blocked_jobs: BlockedJobs,
@@ -153,7 +154,7 @@ impl Database {
             connector,
             namespace: namespace.map_err(StoreError::unwritten)?,
             compression: lz4.is_ok_and(|rows| !rows.is_empty()).then_some(USE_LZ4),
-            polls: Polls::new(),
+            key_table: OnceLock::new(),
             index_tables: IndexTables::default(),
             objects: ObjectCheck::default(),
             blocked_jobs: BlockedJobs::default(),

@@ -15,7 +15,7 @@ use tokio_postgres::{Error, Row};
 
 use super::error::{caused_by, classify, describe};
 use super::transaction::Transaction;
-use super::{PostgresStore, bytes, dates, number, owners, polls, range_columns};
+use super::{PostgresStore, bytes, dates, number, owners, range_columns};
 use crate::actor::StoreError;
 use crate::persistence::format::rejected;
 use crate::persistence::journal::unavailable;
@@ -37,9 +37,6 @@ impl ProjectionStore for PostgresStore {
     fn heads<'a>(&'a self, kind: &'a str) -> StoreFuture<'a, Positions> {
         const SELECT: &str = "SELECT slice, position FROM akt_slices WHERE kind = $1";
         Box::pin(async move {
-            if let Some(heads) = polls::heads(&self.readers, kind).await {
-                return Ok(heads);
-            }
             let rows = self.readers.query(SELECT, &[&kind]).await?;
             let pairs = rows.iter().map(|row| (number(row, 0), number(row, 1)));
             Ok(positions(pairs))
@@ -53,9 +50,6 @@ impl ProjectionStore for PostgresStore {
                 WHERE (o.kind, o.projection) = (p.kind, p.name) ORDER BY slice
             ) FROM akt_projections p WHERE name = coalesce($1, name) ORDER BY name";
         Box::pin(async move {
-            if let Some(found) = polls::projection(&self.readers, name).await {
-                return Ok(vec![found]);
-            }
             let rows = self.readers.query(SELECT, &[&name]).await?;
             Ok(rows.iter().map(projection).collect())
         })
@@ -123,9 +117,6 @@ impl ProjectionStore for PostgresStore {
                 ) e WHERE s.kind = $1 LIMIT $2
             ) DELETE FROM akt_events USING found WHERE (tableoid, ctid) = (relation, id) RETURNING true";
         Box::pin(async move {
-            if polls::has_expired_events(&self.readers, kind).await == Some(false) {
-                return Ok(0);
-            }
             let rows = self.readers.query(DELETE, &[&kind, &int(limit)]).await?;
             Ok(rows.len())
         })

@@ -26,12 +26,12 @@ use tokio::sync::Mutex;
 use self::open_file::OpenFile;
 use super::schema::{Schema, Script};
 use super::{
-    Activation, Claimed, EntityId, Event, PageLimit, ProjectionStore, Record, SliceRange, Store,
-    StoreFeature, StoreFuture, Write, WriteOutcome,
+    Activation, Claim, Claimed, EntityId, Event, LogSync, PageLimit, PollRead, PollResult,
+    ProjectionStore, Record, SliceRange, Store, StoreFeature, StoreFuture, StoreProfile, Write,
+    WriteOutcome,
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
-use crate::persistence::epochs;
 use crate::persistence::journal::unavailable;
 
 const SCHEMA: Schema = Schema {
@@ -129,16 +129,9 @@ impl SqliteStore {
         &self,
         change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
     ) -> StoreFuture<'_, T> {
-        blocking(&self.writer, move |writer| writer.run(false, change))
-    }
-
-    /// Like [`write`](Self::write), for a change that only raises [epochs].
-    fn raise<T: Send + 'static>(
-        &self,
-        change: impl FnOnce(&Connection) -> rusqlite::Result<T> + Send + 'static,
-    ) -> StoreFuture<'_, T> {
-        let may_defer = epochs::may_defer();
-        blocking(&self.writer, move |writer| writer.run(may_defer, change))
+        blocking(&self.writer, move |writer| {
+            writer.run(LogSync::Awaited, change)
+        })
     }
 }
 
@@ -158,12 +151,12 @@ struct Writer {
 impl Writer {
     fn run<T>(
         &mut self,
-        may_defer: bool,
+        sync: LogSync,
         change: impl FnOnce(&Connection) -> rusqlite::Result<T>,
     ) -> Result<T, StoreError> {
         let was_synced = std::mem::take(&mut self.is_log_synced);
         let changes = self.connection.total_changes();
-        let transaction = self.begin_with(!(may_defer && was_synced))?;
+        let transaction = self.begin_with(sync == LogSync::Awaited || !was_synced)?;
         let result = change(&transaction).map_err(failed)?;
         transaction.commit().map_err(commit_failed)?;
         // A transaction without changes syncs nothing.
@@ -276,6 +269,18 @@ impl Store for SqliteStore {
         self.id
     }
 
+    fn profile(&self) -> StoreProfile {
+        StoreProfile::embedded()
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    fn poll(&self, reads: Vec<PollRead>) -> StoreFuture<'_, Vec<PollResult>> {
+        Box::pin(async move { Ok(vec![PollResult::Skipped; reads.len()]) })
+    }
+
     fn concurrent_commits(&self) -> usize {
         1
     }
@@ -288,13 +293,14 @@ impl Store for SqliteStore {
         Box::pin(async { Ok(None) })
     }
 
-    fn activate(&self, entities: Vec<EntityId>) -> StoreFuture<'_, Vec<Activation>> {
-        self.raise(move |db| {
+    fn activate(&self, entities: Vec<EntityId>, sync: LogSync) -> StoreFuture<'_, Vec<Activation>> {
+        let raise = move |db: &Connection| {
             entities
                 .iter()
                 .map(|entity| queries::activate(db, entity))
                 .collect()
-        })
+        };
+        blocking(&self.writer, move |writer| writer.run(sync, raise))
     }
 
     fn commit(&self, writes: Vec<Write>) -> StoreFuture<'_, Vec<WriteOutcome>> {
@@ -347,13 +353,14 @@ impl Store for SqliteStore {
         self.read(move |db| queries::due(db, &entity, now, limit))
     }
 
-    fn claim<'a>(
-        &'a self,
-        kind: &'a str,
-        now: u64,
-        until: u64,
-        limit: usize,
-    ) -> StoreFuture<'a, Claimed> {
+    fn claim<'a>(&'a self, claim: Claim<'a>) -> StoreFuture<'a, Claimed> {
+        let Claim {
+            kind,
+            now,
+            until,
+            limit,
+            ..
+        } = claim;
         let kind = kind.to_owned();
         let again = kind.clone();
         Box::pin(async move {
