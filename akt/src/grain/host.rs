@@ -38,8 +38,6 @@ use crate::grain::shedding::Refusals;
 use crate::grain::slot::{Activation, Aftermath};
 use crate::grain::subscription::Subscriptions;
 use crate::grain::vtable::{BoxedKey, KindVTable};
-#[cfg(feature = "persistence")]
-use crate::persistence::data::KindTypes;
 use crate::remote::hash_of;
 use crate::supervision::Failure;
 use crate::wire::{KeyBytes, KeyError, KindId};
@@ -506,13 +504,6 @@ impl Host {
     #[cfg(feature = "persistence")]
     pub(super) fn is_durable(&self) -> bool {
         self.vtable.is_durable
-    }
-
-    /// Returns `None` unless the kind is durable.
-    #[cfg(feature = "persistence")]
-    pub(super) fn stored_types(&self) -> Option<Arc<dyn KindTypes>> {
-        let kind = self.kind.as_ref()?;
-        (kind.stored_types)(kind)
     }
 
     pub(super) fn name(&self) -> &'static str {

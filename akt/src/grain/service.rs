@@ -98,6 +98,15 @@ fn storage_markers(
 }
 
 impl Service {
+    /// Tells another member which store this node uses.
+    #[cfg_attr(not(feature = "persistence"), allow(clippy::unused_self))]
+    pub(super) fn describe_store(&self) -> super::proto::Response {
+        #[cfg(feature = "persistence")]
+        return super::durable::describe_store(self);
+        #[cfg(not(feature = "persistence"))]
+        super::proto::Response::Done
+    }
+
     pub(super) fn is_running(system: &ActorSystem) -> bool {
         Self::of(system).is_some()
     }

@@ -7,8 +7,8 @@ use futures_util::{FutureExt, StreamExt};
 
 use super::operation::Item;
 use super::problem::Problem;
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::EntityId;
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{EntityId, bounded};
 use crate::system::ActorSystem;
 
 type Items = BoxStream<'static, Result<Item, Problem>>;

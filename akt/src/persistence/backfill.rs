@@ -9,8 +9,10 @@
 use bytes::Bytes;
 
 use super::format::{self, DELETED, ERASED_EPOCH, SWEEP_KIND, rejected};
-use super::journal::{Journal, bounded, unix_millis};
-use super::store::{Activation, EntityId, IndexChange, Snapshot, Store, Write, WriteOutcome};
+use super::journal::Journal;
+use super::store::{
+    Activation, EntityId, IndexChange, Snapshot, Store, Write, WriteOutcome, bounded, unix_millis,
+};
 use super::{DurableOptions, StoreError, snapshot, unchanged};
 use crate::system::ActorSystem;
 use crate::wire::write_with_metadata;

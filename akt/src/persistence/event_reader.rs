@@ -2,8 +2,7 @@
 
 use bytes::Bytes;
 
-use super::journal::bounded;
-use super::store::{EntityId, Event, PageLimit, Store};
+use super::store::{EntityId, Event, PageLimit, Store, bounded};
 use crate::actor::StoreError;
 
 pub(super) struct EventReader<'a> {

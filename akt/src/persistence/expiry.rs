@@ -11,13 +11,15 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::{join, select};
 
-use super::format;
-use super::journal::{Journal, bounded, millis, unix_millis};
-use super::key_record::{Retention, latest_key, remove_keys};
+use super::journal::Journal;
+use super::key_record::Retention;
+use super::key_scan::{latest_key, remove_keys};
 use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
-use super::store::{Claim, DueBy, EntityId, IndexedStore, Record, RecordId};
-use super::{FailedCall, StoreError, StoreErrorKind, generations};
+use super::store::{
+    Claim, DueBy, EntityId, IndexedStore, Record, RecordId, bounded, millis, unix_millis,
+};
+use super::{FailedCall, StoreError, StoreErrorKind, format, generations};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
 use crate::dispatch::task;
 use crate::system::ActorSystem;

@@ -5,6 +5,7 @@ use bytes::Bytes;
 use super::StoreError;
 use super::journal::Journal;
 use super::store::{EntityId, Record, RecordId};
+use super::task::StoredTask;
 
 impl Journal {
     /// Returns the record in which `entity` has a transaction's idempotency key.
@@ -39,5 +40,21 @@ impl Journal {
         };
         let ids = names.iter().map(id).collect();
         self.connect().await?.find(entity.clone(), ids).await
+    }
+}
+
+impl StoredTask {
+    /// Reads a task from the store. Returns `None` if it has finished, or was canceled or deleted.
+    pub(crate) async fn read(
+        journal: &Journal,
+        entity: &EntityId,
+        name: &Bytes,
+    ) -> Result<Option<Self>, StoreError> {
+        let names = std::slice::from_ref(name);
+        let records = journal.find_reminders(entity, names).await?;
+        // The record of an erased entity is empty.
+        let is_wanted = |record: &Record| record.name == *name && !record.data.is_empty();
+        let record = records.into_iter().find(is_wanted);
+        record.map_or(Ok(None), |record| Self::from_record(&record))
     }
 }

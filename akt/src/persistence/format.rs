@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 #[cfg(feature = "cluster")]
 use super::record_kind::RecordKind;
+pub(super) use super::store::SWEEP_KIND;
 use super::{StoreError, StoreErrorKind};
 use crate::actor::StoredState;
 use crate::base::limits::{DURABLE_NAME_BYTES, DURABLE_RECORD_BYTES, DURABLE_STATE_BYTES};
@@ -41,9 +42,6 @@ pub(crate) const HOSTS_KIND: &str = "akt.hosts";
 
 /// The kind of the entities that hold the recent starts of a task type.
 pub(crate) const TASK_STARTS_KIND: &str = "akt.task_starts";
-
-/// The kind of the entities that note when the others were last written.
-pub(super) const SWEEP_KIND: &str = "akt.sweep";
 
 /// The kind of the entities that list the suspended sagas.
 pub(crate) const SUSPENDED_SAGAS_KIND: &str = "akt.saga.Suspended";

@@ -13,11 +13,12 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::format::GENERATIONS_KIND as KIND;
-use super::journal::{Journal, bounded, millis, unix_millis};
+use super::journal::Journal;
 use super::poll_timer::{PollTimer, time_until};
 use super::record_kind::RecordKind;
 use super::store::{
     Claim, ENTRY_PREFIX, EntityId, EntryStore, PageLimit, RangeRemoval, Record, RecordRange,
+    bounded, millis, unix_millis,
 };
 use super::{Store, StoreError};
 use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, STORE_PAGE};

@@ -22,7 +22,7 @@ use super::restore::RestoreDetector;
 use super::sharing::Sharing;
 use super::store::{
     Activation, Claim, DueBy, DuePage, EntityId, Loaded, PageLimit, Record, RecordId, StoreFuture,
-    Write, WriteOutcome,
+    Write, WriteOutcome, bounded, unavailable,
 };
 use super::task::TaskEvent;
 use super::task_failure::Policy;
@@ -383,33 +383,6 @@ impl Journal {
     }
 }
 
-/// Runs a store operation, turning a timeout or a panic into an error.
-pub(crate) async fn bounded<T>(
-    operation: impl Future<Output = Result<T, StoreError>>,
-) -> Result<T, StoreError> {
-    let detail = match time::within(STORE_TIMEOUT, AssertUnwindSafe(operation).catch_unwind()).await
-    {
-        Some(Ok(result)) => return result,
-        Some(Err(_)) => "the store panicked".to_owned(),
-        None => format!("no response within {STORE_TIMEOUT:?}"),
-    };
-    Err(StoreError::new(StoreErrorKind::OutcomeUnknown, detail))
-}
-
-pub(crate) fn unavailable(detail: impl std::fmt::Display) -> StoreError {
-    StoreError::new(StoreErrorKind::Unavailable, detail)
-}
-
 pub(super) fn superseded(detail: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Superseded, detail)
-}
-
-/// Rounds up, and saturates low enough that sums of times fit a signed SQL integer.
-pub(crate) fn millis(duration: Duration) -> u64 {
-    const MAX: u64 = 1 << 56;
-    u64::try_from(duration.as_nanos().div_ceil(1_000_000)).map_or(MAX, |millis| millis.min(MAX))
-}
-
-pub(crate) fn unix_millis(time: SystemTime) -> u64 {
-    millis(time.duration_since(UNIX_EPOCH).unwrap_or_default())
 }

@@ -23,9 +23,12 @@ use bytes::Bytes;
 use futures_util::future::select;
 
 use super::format::{self, SWEEP_KIND};
-use super::journal::{Journal, bounded, millis, unix_millis};
-use super::key_record::{KeyRecord, remove_keys};
-use super::store::{EntityId, IndexedStore, Snapshot, Write, WriteOutcome};
+use super::journal::Journal;
+use super::key_record::KeyRecord;
+use super::key_scan::remove_keys;
+use super::store::{
+    EntityId, IndexedStore, Snapshot, Write, WriteOutcome, bounded, millis, unix_millis,
+};
 use super::{DurableOptions, StoreError};
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS, IDEMPOTENCY_MAX_AGE, STORE_PAGE};
 use crate::base::text::Sanitized;

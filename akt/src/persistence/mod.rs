@@ -63,6 +63,7 @@ pub(crate) mod identity;
 pub(crate) mod index;
 pub(crate) mod journal;
 mod key_record;
+mod key_scan;
 pub(crate) mod key_scope;
 pub(crate) mod key_sweep;
 mod keyed;

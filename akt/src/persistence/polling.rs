@@ -12,8 +12,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-use super::journal::{Journal, bounded};
-use super::store::{Activation, Claim, Claimed, EntityId, PollRead, PollResult};
+use super::journal::Journal;
+use super::store::{Activation, Claim, Claimed, EntityId, PollRead, PollResult, bounded};
 use super::{Store, StoreError};
 use crate::base::limits::{EVENT_POLL_IDLE_INTERVAL, STORE_PROBE_TIMEOUT};
 use crate::base::time::{self, Instant};

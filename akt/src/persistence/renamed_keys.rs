@@ -7,10 +7,10 @@
 use bytes::Bytes;
 
 use super::expiry::task_owner;
-use super::journal::{Journal, bounded};
+use super::journal::Journal;
 use super::key_record::KeyRecord;
 use super::record_kind::RecordKind;
-use super::store::{EntityId, RecordId};
+use super::store::{EntityId, RecordId, bounded};
 use super::{StoreError, format, retired_key};
 use crate::wire::inspect::{Composite, Field};
 

@@ -15,8 +15,8 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::StoreError;
-use super::journal::{Journal, bounded};
-use super::store::{EntityId, PollRead, PollResult, epoch_floor};
+use super::journal::Journal;
+use super::store::{EntityId, PollRead, PollResult, bounded, epoch_floor};
 use crate::actor::meter::Measure;
 use crate::base::time::{self, Instant};
 use crate::system::ActorSystem;

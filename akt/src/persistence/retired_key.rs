@@ -17,10 +17,9 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
 use super::StoreError;
 use super::expiry::task_owner;
 use super::format::TRANSACTION_METHOD;
-use super::journal::{bounded, millis};
 use super::key_record::KeyRecord;
 use super::record_kind::RecordKind;
-use super::store::{EntityId, IndexedStore, Record, RecordId};
+use super::store::{EntityId, IndexedStore, Record, RecordId, bounded, millis};
 use crate::base::identity::Identity;
 use crate::base::limits::RETIRED_KEY_TTL;
 

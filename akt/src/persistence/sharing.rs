@@ -21,7 +21,7 @@ use std::time::Duration;
 use parking_lot::RwLock;
 
 use super::StoreError;
-use super::journal::unavailable;
+use super::store::unavailable;
 use crate::base::limits::STORE_TIMEOUT;
 use crate::base::time::{self, Instant};
 

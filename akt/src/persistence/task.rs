@@ -11,9 +11,8 @@ use tokio::sync::OwnedSemaphorePermit;
 
 use super::StoreError;
 use super::format::{self, check_name};
-use super::journal::{Journal, millis};
 use super::record_kind::RecordKind;
-use super::store::{EntityId, Record};
+use super::store::{EntityId, Record, millis};
 use super::stored_call::StoredCall;
 use super::task_failure::{Failure, TaskErrorKind};
 use crate::base::limits::{TASK_SUSPECT_CRASHES, TASK_SUSPECT_GROUPS};
@@ -212,20 +211,6 @@ impl StoredTask {
             since,
             place,
         })
-    }
-
-    /// Reads a task from the store. Returns `None` if it has finished, or was canceled or deleted.
-    pub(crate) async fn read(
-        journal: &Journal,
-        entity: &EntityId,
-        name: &Bytes,
-    ) -> Result<Option<Self>, StoreError> {
-        let names = std::slice::from_ref(name);
-        let records = journal.find_reminders(entity, names).await?;
-        // The record of an erased entity is empty.
-        let is_wanted = |record: &Record| record.name == *name && !record.data.is_empty();
-        let record = records.into_iter().find(is_wanted);
-        record.map_or(Ok(None), |record| Self::from_record(&record))
     }
 
     pub(crate) fn from_record(record: &Record) -> Result<Option<Self>, StoreError> {

@@ -21,8 +21,8 @@ use crate::grain::durable::hosts::backfills::{self, Backfill};
 use crate::persistence::Store;
 use crate::persistence::backfill::{self, LatestEvent};
 use crate::persistence::format::rejected;
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{EntityId, Event};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{EntityId, Event, bounded};
 use crate::system::ActorSystem;
 
 /// How often an idle backfill looks whether a release without `changes` has started or stopped.

@@ -18,9 +18,9 @@ use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::persistence::Store;
-use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::journal::Journal;
 use crate::persistence::store::{
-    Event, History, Positions, ProjectionChange, SaveOutcome, Statement,
+    Event, History, Positions, ProjectionChange, SaveOutcome, Statement, bounded,
 };
 
 /// The projections in a node's store, whether or not this node runs them.

@@ -19,8 +19,8 @@ use crate::base::limits::{
 };
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{PollRead, PollResult, Positions};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{PollRead, PollResult, Positions, bounded};
 use crate::system::ActorSystem;
 
 /// The interval between polls while all writers announce their events.

@@ -4,8 +4,7 @@ use crate::actor::StoreError;
 use crate::base::limits::PROJECTION_BATCH;
 use crate::persistence::Store;
 use crate::persistence::format::removed_history;
-use crate::persistence::journal::bounded;
-use crate::persistence::store::History;
+use crate::persistence::store::{History, bounded};
 
 /// Returns the least complete history of any entity of `kind`.
 pub(super) async fn of_kind(store: &dyn Store, kind: &str) -> Result<History, StoreError> {

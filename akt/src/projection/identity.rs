@@ -15,8 +15,8 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN, STORE_TIMEOUT};
 use crate::base::time;
 use crate::persistence::data::schema::programs::{Category, Program, Programs};
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::StoredProjection;
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{StoredProjection, bounded, retry_at_start};
 use crate::persistence::{Store, identity, startup};
 use crate::system::ActorSystem;
 
@@ -70,7 +70,7 @@ impl Definition {
             return Ok(());
         }
         let should_retry = |error: &StoreError| startup::should_retry(system, error);
-        startup::retry(should_retry, || check(definitions, system)).await
+        retry_at_start(should_retry, || check(definitions, system)).await
     }
 }
 

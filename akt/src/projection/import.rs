@@ -14,8 +14,7 @@ use super::service::load_or_create;
 use super::{ProjectionError, tables};
 use crate::actor::StoreError;
 use crate::persistence::Store;
-use crate::persistence::journal::unix_millis;
-use crate::persistence::store::{ProjectionChange, SaveOutcome};
+use crate::persistence::store::{ProjectionChange, SaveOutcome, unix_millis};
 
 /// Returns the projection's record, after rebuilding or halting it if its tables are lost.
 ///

@@ -2,8 +2,7 @@
 
 use crate::actor::StoreError;
 use crate::persistence::Store;
-use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::store::{Event, Positions, SLICES, SliceRange};
+use crate::persistence::store::{Event, Positions, SLICES, SliceRange, bounded, unavailable};
 
 /// All events that exist in a range. Retention leaves gaps, so there may be none.
 pub(super) struct Page {

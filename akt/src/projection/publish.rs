@@ -11,7 +11,7 @@ use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use super::feed::key_text;
 use super::handler::Failure;
 use super::{BoxError, Event, Feed, Projection};
-use crate::persistence::journal::unix_millis;
+use crate::persistence::store::unix_millis;
 use crate::wire::GrainKey;
 
 /// Sends messages to a broker. See [`Projection::publish`].

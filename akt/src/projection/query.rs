@@ -16,8 +16,8 @@ use crate::base::limits::{DURABLE_RECORD_BYTES, PROJECTION_BATCH, STORE_RETRY};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::persistence::Store;
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{self, EntityId, PageLimit, Positions};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{self, EntityId, PageLimit, Positions, bounded};
 use crate::system::ActorSystem;
 use crate::wire::GrainKey;
 

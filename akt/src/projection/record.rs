@@ -19,10 +19,9 @@ use super::history;
 use super::page::{SlicePosition, position};
 use super::parts::root_name;
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::persistence::journal::bounded;
 use crate::persistence::store::{
     History, Positions, ProjectionChange, ProjectionWrite, SLICES, SaveOutcome, Statement,
-    StoredProjection,
+    StoredProjection, bounded,
 };
 use crate::persistence::{Store, format};
 

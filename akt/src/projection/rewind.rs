@@ -9,8 +9,9 @@ use std::collections::BTreeMap;
 use super::page::position;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::Store;
-use crate::persistence::journal::bounded;
-use crate::persistence::store::{EntityId, Event, Positions, SLICES, SliceRange, positions};
+use crate::persistence::store::{
+    EntityId, Event, Positions, SLICES, SliceRange, bounded, positions,
+};
 
 /// The identity of an event. Its data does not count, because erasure changes that.
 #[derive(PartialEq)]

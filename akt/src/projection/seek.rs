@@ -6,8 +6,7 @@ use super::page::{self, set_position};
 use crate::actor::StoreError;
 use crate::base::limits::PROJECTION_BATCH;
 use crate::persistence::Store;
-use crate::persistence::journal::{bounded, unix_millis};
-use crate::persistence::store::{Positions, SLICES};
+use crate::persistence::store::{Positions, SLICES, bounded, unix_millis};
 
 /// Returns, for each slice, the position before its first event that was written at `time` or later.
 ///

@@ -30,9 +30,10 @@ use crate::base::rng::Rng;
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
-use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::journal::Journal;
 use crate::persistence::store::{
-    PollRead, PollResult, Positions, ProjectionChange, SLICES, SaveOutcome, Statement,
+    PollRead, PollResult, Positions, ProjectionChange, SLICES, SaveOutcome, Statement, bounded,
+    retry_at_start,
 };
 use crate::persistence::{Store, startup};
 use crate::system::{ActorSystem, Phase};
@@ -176,7 +177,7 @@ impl Definition {
             let system = cluster.system();
             let should_retry = |error: &ProjectionError| matches!(error, ProjectionError::Store(error) if startup::should_retry(system, error));
             let options = &self.options;
-            let record = startup::retry(should_retry, || prepare(system, options)).await?;
+            let record = retry_at_start(should_retry, || prepare(system, options)).await?;
             let store = Arc::clone(&Journal::of(system).connect().await?.store);
             Ok(Registered {
                 record,

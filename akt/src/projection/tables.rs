@@ -7,9 +7,8 @@ use super::handler::{Options, intern};
 use super::record::Record;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::Store;
-use crate::persistence::journal::bounded;
 use crate::persistence::store::manifest::{self, Manifest, quote_table, unqualified};
-use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement};
+use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement, bounded};
 
 /// Returns the tables that the projection names, and those that its setup creates or clears.
 pub(super) fn of(options: &Options) -> BTreeSet<String> {

@@ -27,8 +27,8 @@ use super::page::position;
 use super::rewind::Mark;
 use crate::base::limits::{STORE_BATCH_BYTES, STORE_PAGE};
 use crate::dispatch::task::{self, TaskHandle};
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{EntityId, Event, SliceRange};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{EntityId, Event, SliceRange, bounded};
 use crate::system::ActorSystem;
 
 /// With more new events than this in a slice, reading them would delay its queries.

@@ -24,7 +24,7 @@ use crate::base::limits::{SAGA_PARALLEL_BYTES, SAGA_PARALLEL_CALLS, SAGA_PROGRES
 use crate::grain::transaction::EncodedTransaction;
 use crate::grain::{Calls, Grain, GrainExt, TransactionError};
 use crate::persistence::format;
-use crate::persistence::journal::millis;
+use crate::persistence::store::millis;
 use crate::system::ActorSystem;
 use crate::wire::differences::{Differences, observe};
 use crate::wire::{Schema, Wire};

@@ -24,10 +24,10 @@ use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::journal::Journal;
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::restore::CommittedRow;
-use crate::persistence::store::RecordId;
+use crate::persistence::store::{RecordId, bounded};
 use crate::system::ActorSystem;
 
 const BACKOFF: Backoff = Backoff::exponential(Duration::from_millis(100), Duration::from_secs(5));

@@ -9,10 +9,9 @@ use super::journal::{Entry, Journal, State};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{SAGA_STEPS_INLINE, STORE_PAGE};
 use crate::persistence::entity::Entity;
-use crate::persistence::format;
-use crate::persistence::journal::{self as store, bounded};
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{EntityId, Record};
+use crate::persistence::store::{EntityId, Record, bounded};
+use crate::persistence::{format, journal as store};
 use crate::system::ActorSystem;
 
 fn name(index: u32) -> Bytes {

@@ -15,8 +15,7 @@ use crate::dispatch::task;
 use crate::grain::Grains;
 use crate::persistence::data::tasks::{TaskState, TaskSummary};
 use crate::persistence::data::{DataError, StoredKind, WaitingCall};
-use crate::persistence::journal::unix_millis;
-use crate::persistence::store::RecordId;
+use crate::persistence::store::{RecordId, unix_millis};
 use crate::system::ActorSystem;
 
 /// A count is reused for this long, and for a multiple of the time that it took.

@@ -18,7 +18,7 @@ use crate::base::join::join_all;
 use crate::base::limits::ADMIN_QUERY_TIMEOUT;
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::journal::unix_millis;
+use crate::persistence::store::unix_millis;
 use crate::saga::{
     self, BulkOutcome, Command, ErasedKind, Registry, SagaFilter, SagaStatus, SagaSummary, Sagas,
 };

@@ -6,7 +6,7 @@ use super::table::{Scope, Table};
 use crate::admin::error::ApiError;
 use crate::admin::rows::{Column, Format, Rows};
 use crate::base::{limits, time};
-use crate::persistence::journal::unix_millis;
+use crate::persistence::store::unix_millis;
 use crate::projection::{Projections, Status};
 
 pub(super) const PROJECTIONS: Table = Table {

@@ -19,7 +19,8 @@ use crate::base::limits::{ADMIN_BACKLOG_TIMEOUT, ADMIN_QUERY_TIMEOUT, BACKLOG_CA
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::grain::durable::{clock, hosts};
-use crate::persistence::journal::{Journal, unix_millis};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::unix_millis;
 use crate::projection::{self, Projections};
 use crate::telemetry::backlog::{self, Backlog};
 

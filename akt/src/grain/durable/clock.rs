@@ -16,7 +16,7 @@ use crate::actor::{AskFault, SendFault};
 use crate::base::join::join_all;
 use crate::base::time::{self, Anchor, WallClock};
 use crate::cluster::Cluster;
-use crate::persistence::journal::{millis, unix_millis};
+use crate::persistence::store::{millis, unix_millis};
 use crate::remote::Request;
 
 /// Clocks that differ by at most this many milliseconds agree.

@@ -6,8 +6,8 @@ use crate::grain::{Grain, Grains};
 use crate::persistence::Durable;
 use crate::persistence::data::DataError;
 use crate::persistence::encryption::Encryption;
-use crate::persistence::journal::{Journal, bounded, unavailable};
-use crate::persistence::store::EntityId;
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{EntityId, bounded, unavailable};
 use crate::wire::{KeyBytes, KindId};
 
 impl Grains {

@@ -4,7 +4,8 @@ use std::time::SystemTime;
 
 use crate::grain::spec::kind_of;
 use crate::grain::{Grain, Grains};
-use crate::persistence::journal::{Journal, unix_millis};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::unix_millis;
 use crate::persistence::{Durable, FailedCall, StoreError, expiry};
 
 impl Grains {

@@ -37,6 +37,7 @@ pub use self::stored::StoredGrains;
 pub(super) use self::stored::Types;
 pub use self::upgrade::DroppedField;
 use super::handoff::NO_HOST;
+use super::host::Host;
 use super::proto::{Request, Response};
 use super::service::Service;
 use super::task::Runner;
@@ -47,12 +48,12 @@ use crate::base::join::join_all;
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
 use crate::base::time;
 use crate::dispatch::task::{self, JoinHandle};
-use crate::persistence::data::StoredKind;
+use crate::persistence::data::{KindTypes, StoredKind};
 use crate::persistence::entity::transaction::{Part, Resolution};
 use crate::persistence::format::is_internal_kind;
-use crate::persistence::journal::{DurableGrains, Journal, unavailable, unix_millis};
+use crate::persistence::journal::{DurableGrains, Journal};
 use crate::persistence::key_sweep::KeySweep;
-use crate::persistence::store::{EntityId, Write};
+use crate::persistence::store::{EntityId, Write, unavailable, unix_millis};
 use crate::persistence::task::TaskEvent;
 use crate::persistence::task_failure::Policy;
 use crate::remote::ControlError;
@@ -187,6 +188,14 @@ fn maintenance(service: &Arc<Service>) -> Vec<BoxFuture<'static, ()>> {
         }
     }
     jobs
+}
+
+impl Host {
+    /// Returns `None` unless the kind is durable.
+    pub(in crate::grain) fn stored_types(&self) -> Option<Arc<dyn KindTypes>> {
+        let kind = self.kind.as_ref()?;
+        (kind.stored_types)(kind)
+    }
 }
 
 fn stored_kinds(service: &Service) -> Vec<StoredKind> {

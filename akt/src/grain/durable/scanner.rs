@@ -26,9 +26,9 @@ use crate::base::join::join_all;
 use crate::base::limits::{REMINDER_POLL_INTERVAL, STORE_PAGE};
 use crate::base::time;
 use crate::grain::service::Service;
-use crate::persistence::journal::{DurableGrains, Journal, bounded, millis};
+use crate::persistence::journal::{DurableGrains, Journal};
 use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
-use crate::persistence::store::Claim;
+use crate::persistence::store::{Claim, bounded, millis};
 
 /// Bounds the query rate, for example while another node has the due records locked.
 const MIN_INTERVAL: Duration = Duration::from_millis(5);

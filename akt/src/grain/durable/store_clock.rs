@@ -6,7 +6,8 @@ use std::time::Duration;
 use super::clock::{TIMEOUT, wall_time};
 use crate::actor::StoreError;
 use crate::base::time::{self, Anchor, Instant};
-use crate::persistence::journal::{Journal, bounded, unix_millis};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{bounded, unix_millis};
 use crate::system::ActorSystem;
 
 /// How long a reading is reused. It bounds the queries of a node whose clock stays wrong.

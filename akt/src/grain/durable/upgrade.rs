@@ -24,8 +24,7 @@ use crate::persistence::data::dropped::{Activations, StoredFields, dropped_field
 use crate::persistence::data::schema::RunningSchema;
 use crate::persistence::data::schema::removal::DeclaredFields;
 use crate::persistence::data::{DataError, KindTypes, StoredEntity, StoredKind};
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::{EntityId, ListedEntity};
+use crate::persistence::store::{EntityId, ListedEntity, unavailable};
 use crate::wire::KindId;
 
 /// A field in `drop_fields` that is still stored, from

@@ -42,10 +42,7 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
             }
             respond(call, &done_if(agrees));
         }
-        #[cfg(feature = "persistence")]
-        Request::Store => respond(call, &crate::grain::durable::describe_store(&service)),
-        #[cfg(not(feature = "persistence"))]
-        Request::Store => respond(call, &Response::Done),
+        Request::Store => respond(call, &service.describe_store()),
         Request::MigratedTypes => {
             let kinds = service.coordinator().hosting.migrated.clone();
             respond(call, &Response::MigratedTypes(kinds));

@@ -15,8 +15,9 @@ use serde::{Deserialize, Serialize};
 use super::{HostedIndex, IndexProblem};
 use crate::actor::StoreError;
 use crate::persistence::data::DataError;
-use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::store::{FillOutcome, FillValue, IndexFill, ListedEntity, StoredIndex};
+use crate::persistence::store::{
+    FillOutcome, FillValue, IndexFill, ListedEntity, StoredIndex, bounded, unavailable,
+};
 use crate::remote::cbor;
 
 /// How many grains are loaded at once.

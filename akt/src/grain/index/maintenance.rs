@@ -24,8 +24,8 @@ use crate::dispatch::task::{self, JoinHandle};
 use crate::grain::handoff::{Coordinator, ViewEpoch};
 use crate::grain::kind::Registration;
 use crate::grain::service::Service;
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{IndexId, IndexState};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{IndexId, IndexState, bounded};
 use crate::system::ActorSystem;
 
 /// How long a start waits for its indexes.

@@ -34,7 +34,8 @@ use crate::base::limits::TASK_LOCAL_QUEUE;
 use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::persistence::data::dropped::Activations;
-use crate::persistence::journal::{Journal, unavailable};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::unavailable;
 use crate::persistence::task::StoredTask;
 use crate::system::Recurring;
 

@@ -16,9 +16,10 @@ use super::protocol::{Entry, Job};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::format::TASK_STARTS_KIND;
-use crate::persistence::journal::{bounded, millis, unavailable};
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{EntityId, LogSync, Record, Store, Write, WriteOutcome};
+use crate::persistence::store::{
+    EntityId, LogSync, Record, Store, Write, WriteOutcome, bounded, millis, unavailable,
+};
 use crate::remote::cbor;
 
 /// A page with this many starts is not written again.

@@ -9,7 +9,7 @@ use super::row::ExportRow;
 use super::tables::{Batch, Contents, Item, TableId};
 use super::{BackupError, QUEUED_BATCHES, Totals, file};
 use crate::dispatch::task::{self, JoinHandle};
-use crate::persistence::journal::unavailable;
+use crate::persistence::store::unavailable;
 use crate::persistence::{StoreError, StoreErrorKind};
 
 /// What an export contains.

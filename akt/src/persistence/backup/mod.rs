@@ -35,8 +35,7 @@ pub use self::custom::{ExportReader, ExportScope, ExportWriter};
 pub use self::row::ExportRow;
 use self::tables::{Contents, Item, Row, Table, TableId};
 use super::format::ENCRYPTION_KIND;
-use super::journal::unavailable;
-use super::store::Value;
+use super::store::{Value, unavailable};
 use super::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
 

@@ -22,8 +22,10 @@ use tokio::sync::oneshot;
 
 pub(super) use self::schedule::Concurrency;
 use self::schedule::{Running, Schedule};
-use super::journal::{Journal, bounded, unavailable};
-use super::store::{DueBy, EntityId, RecordId, Store, StoreFuture, Write};
+use super::journal::Journal;
+use super::store::{
+    DueBy, EntityId, RecordId, Store, StoreFuture, Write, bounded, lock_wait, unavailable,
+};
 use super::{StoreError, StoreErrorKind};
 use crate::actor::admission::{Admission, Stall};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES, STORE_RETRY, STORE_TIMEOUT};
@@ -40,23 +42,6 @@ const LINGER: LingerLimit = LingerLimit {
 
 /// Fewer callers do not wait, and more do not wait longer.
 const LINGER_CALLERS: RangeInclusive<usize> = 3..=20;
-
-tokio::task_local! {
-    /// Set while a batch runs. Unlike a parameter, it passes through stores that wrap others.
-    static IN_BATCH: ();
-}
-
-/// Returns `true` if the caller retries an operation that fails with [`StoreError::locked`].
-#[cfg(feature = "postgres")]
-pub(super) fn is_in_batch() -> bool {
-    IN_BATCH.try_with(|()| ()).is_ok()
-}
-
-/// Makes `operation` fail with [`StoreError::locked`] as it would in a batch, instead of waiting on.
-#[cfg(feature = "postgres")]
-pub(super) fn without_lock_retries<F: Future>(operation: F) -> impl Future<Output = F::Output> {
-    IN_BATCH.scope((), operation)
-}
 
 type Run<I, O> = fn(&dyn Store, Vec<I>) -> StoreFuture<'_, Vec<O>>;
 type Caller<O> = oneshot::Sender<Result<O, StoreError>>;
@@ -411,7 +396,7 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
         let result = loop {
             let inputs: Vec<_> = batch.iter().map(|request| request.input.clone()).collect();
             let operation = async { (self.run)(&*self.store, inputs).await };
-            let result = bounded(IN_BATCH.scope((), operation)).await;
+            let result = bounded(lock_wait::as_batch(operation)).await;
             let Some(partial) = result.as_ref().err().and_then(StoreError::as_partial) else {
                 break result;
             };

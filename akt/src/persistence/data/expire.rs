@@ -22,11 +22,12 @@ use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::persistence::format::{self, ERASED_EPOCH, SWEEP_KIND as KIND};
-use crate::persistence::journal::{bounded, millis};
 use crate::persistence::key_record::KeyRecord;
 use crate::persistence::polling::RowPoll;
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{EntityId, ListedEntity, Record, RecordId, Snapshot, Write};
+use crate::persistence::store::{
+    EntityId, ListedEntity, Record, RecordId, Snapshot, Write, bounded, millis,
+};
 use crate::persistence::unchanged::Unchanged;
 
 const MIN_INTERVAL: Duration = Duration::from_millis(100);

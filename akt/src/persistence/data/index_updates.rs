@@ -5,9 +5,8 @@ use bytes::Bytes;
 use super::{DataError, StoredEntity};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::index::{IndexSpec, build_request};
-use crate::persistence::journal::bounded;
 use crate::persistence::store::{
-    Activation, IndexChange, IndexId, IndexScan, IndexState, ValueRange, Write,
+    Activation, IndexChange, IndexId, IndexScan, IndexState, ValueRange, Write, bounded,
 };
 
 impl StoredEntity {

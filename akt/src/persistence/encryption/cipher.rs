@@ -18,8 +18,7 @@ use ring::hmac;
 use ring::rand::SystemRandom;
 
 use crate::persistence::format::ENCRYPTED;
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::{EntityId, KeyId};
+use crate::persistence::store::{EntityId, KeyId, unavailable};
 use crate::persistence::{StoreError, StoreErrorKind};
 
 const KEY_VERSION: u8 = 1;

@@ -9,8 +9,7 @@ use super::cipher::{DataKey, KeyHeader};
 use super::{Encryption, StoredKey};
 use crate::base::limits::{ERASURES_MAX, STORE_BATCH};
 use crate::persistence::format::rejected;
-use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, bounded, unavailable};
 use crate::persistence::{StoreError, StoreErrorKind};
 
 /// Each entity's key, or the reason why it cannot be used.

@@ -10,8 +10,7 @@ use super::store::Reader;
 use super::{Encryption, StoredKey};
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::format::KEYED_BY_KIND;
-use crate::persistence::journal::bounded;
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, bounded};
 use crate::persistence::{StoreError, StoreErrorKind};
 
 /// Decrypts and encrypts the values of some entities.

@@ -5,8 +5,7 @@ use bytes::Bytes;
 use super::Encryption;
 use super::cipher::{Nonces, Place};
 use super::store::key_of;
-use crate::persistence::journal::bounded;
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, bounded};
 use crate::persistence::{StoreError, StoreErrorKind};
 
 fn no_key(reason: String) -> StoreError {

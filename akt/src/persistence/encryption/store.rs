@@ -22,14 +22,12 @@ use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX};
 use crate::base::rng::Rng;
 use crate::base::time::{self, WallClock};
 use crate::persistence::format::{self, ENCRYPTION_KIND};
-use crate::persistence::journal::{unavailable, unix_millis};
 use crate::persistence::store::{
     Activation, Claim, Claimed, EntityId, Event, LogSync, PageLimit, PollRead, PollResult,
     ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, StoreProfile, Write,
-    WriteOutcome,
+    WriteOutcome, unavailable, unix_millis,
 };
-use crate::persistence::{StoreError, StoreErrorKind};
-use crate::persistence::{generations, listing, retired_key};
+use crate::persistence::{StoreError, StoreErrorKind, generations, listing, retired_key};
 use crate::wire::stable_id;
 
 /// The record that holds the generation of an entity's data, unless it is 0.

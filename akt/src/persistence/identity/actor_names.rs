@@ -13,8 +13,8 @@ use parking_lot::Mutex;
 
 use crate::actor::{ActorPath, StoreError, StoredSchema};
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::journal::{Journal, bounded};
-use crate::persistence::store::{EntityId, InspectableStore};
+use crate::persistence::journal::Journal;
+use crate::persistence::store::{EntityId, InspectableStore, bounded};
 use crate::persistence::{format, identity};
 use crate::system::ActorSystem;
 use crate::wire::{inspect, is_same_type_name};

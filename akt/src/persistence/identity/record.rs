@@ -5,8 +5,9 @@ use bytes::Bytes;
 use crate::actor::StoreError;
 use crate::persistence::Store;
 use crate::persistence::format::{SCHEMA_KIND, rejected};
-use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::store::{EntityId, LogSync, Snapshot, Write, WriteOutcome};
+use crate::persistence::store::{
+    EntityId, LogSync, Snapshot, Write, WriteOutcome, bounded, unavailable,
+};
 
 fn record_id(key: &str) -> EntityId {
     EntityId::new(SCHEMA_KIND, key.to_owned())

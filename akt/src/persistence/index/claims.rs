@@ -4,9 +4,10 @@ use bytes::Bytes;
 
 use super::declared_name;
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::persistence::journal::{Connection, bounded};
+use crate::persistence::journal::Connection;
 use crate::persistence::store::{
     EntityId, IndexChange, IndexId, IndexScan, IndexState, Store, ValueRange, Write, WriteOutcome,
+    bounded,
 };
 
 /// How often writes are submitted while their conflict has no visible cause.

@@ -4,8 +4,10 @@ use bytes::Bytes;
 
 use super::{Activation, EntityId, Record, RecordId, StoreFuture};
 use crate::persistence::StoreError;
-use crate::persistence::format::SWEEP_KIND;
-use crate::persistence::journal::bounded;
+use crate::persistence::store::bounded;
+
+/// The kind of the entities that note when the others were last written.
+pub(crate) const SWEEP_KIND: &str = "akt.sweep";
 
 /// The operations that list and read entities without changing their epochs.
 pub trait InspectableStore: Send + Sync {

@@ -12,8 +12,10 @@
 
 pub mod conformance;
 mod entries;
+mod failure;
 mod indexed;
 mod inspect;
+pub(super) mod lock_wait;
 pub(crate) mod manifest;
 pub(super) mod memory;
 mod page;
@@ -23,6 +25,7 @@ mod poll;
 pub(super) mod postgres;
 mod profile;
 mod projections;
+mod retry;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(super) mod schema;
 mod secondary;
@@ -30,6 +33,7 @@ mod sql;
 mod sql_text;
 #[cfg(feature = "sqlite")]
 pub(super) mod sqlite;
+mod times;
 
 use std::ops::RangeInclusive;
 use std::pin::Pin;
@@ -39,10 +43,11 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 pub use self::entries::{ENTRY_PREFIX, EntryStore, RangeRemoval, RecordPage, RecordRange};
+pub(crate) use self::failure::{bounded, unavailable};
 pub use self::indexed::{DueBy, IndexedStore, Loaded, RecordId};
 use self::inspect::FIRST_NAME;
-pub(crate) use self::inspect::epoch_floor;
 pub use self::inspect::{InspectableStore, KindUsage, ListedEntity};
+pub(crate) use self::inspect::{SWEEP_KIND, epoch_floor};
 pub use self::page::{DuePage, PageLimit};
 pub use self::poll::{PollRead, PollResult};
 pub use self::profile::StoreProfile;
@@ -51,14 +56,15 @@ pub use self::projections::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SaveOutcome, SliceRange, StoredProjection,
 };
+pub(crate) use self::retry::retry_at_start;
 pub(crate) use self::secondary::INDEX_VALUE_BYTES;
 pub use self::secondary::{
     FillOutcome, FillValue, IndexChange, IndexFill, IndexId, IndexRow, IndexScan, IndexState,
     IndexUpdate, ScannedIndex, SecondaryIndexStore, StoredIndex, ValueRange,
 };
 pub use self::sql::{Parameters, Statement, Value};
-use super::StoreError;
-use super::journal::millis;
+pub(crate) use self::times::{millis, unix_millis};
+use crate::actor::StoreError;
 pub use crate::actor::StoreFeature;
 use crate::base::limits::REMINDER_RETRY;
 pub use crate::base::limits::{STORE_BATCH_BYTES, STORE_TIMEOUT};

@@ -14,9 +14,8 @@ use super::Runner;
 use super::batch::{Handled, HandledEvent};
 use super::commit::Cut;
 use crate::actor::StoreError;
-use crate::persistence::journal::{bounded, unavailable};
 use crate::persistence::store::{
-    Event, ProjectionChange, SaveOutcome, SliceRange, Statement, positions,
+    Event, ProjectionChange, SaveOutcome, SliceRange, Statement, bounded, positions, unavailable,
 };
 use crate::projection::BoxError;
 use crate::projection::build::{Build, Generation};

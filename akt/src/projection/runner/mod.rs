@@ -45,8 +45,9 @@ use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::Store;
-use crate::persistence::journal::unix_millis;
-use crate::persistence::store::{Event, History, Positions, SLICES, SaveOutcome, SliceRange};
+use crate::persistence::store::{
+    Event, History, Positions, SLICES, SaveOutcome, SliceRange, unix_millis,
+};
 
 pub(super) struct Runner {
     pub(super) definition: Arc<Definition>,

@@ -9,8 +9,7 @@ use crate::base::limits::{
 };
 use crate::base::time;
 use crate::cluster::Exclusion;
-use crate::persistence::journal::millis;
-use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement};
+use crate::persistence::store::{ProjectionChange, SaveOutcome, Statement, millis};
 use crate::projection::record::{Control, Mode, StoredError};
 use crate::projection::service::load_or_create;
 use crate::projection::{BoxError, import, parts};

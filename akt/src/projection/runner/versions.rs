@@ -10,7 +10,7 @@ use std::time::Duration;
 use super::Runner;
 use crate::base::time;
 use crate::cluster::Member;
-use crate::persistence::journal::{bounded, unix_millis};
+use crate::persistence::store::{bounded, unix_millis};
 use crate::projection::build::{AppVersion, VersionPin};
 use crate::projection::record::{Control, Mode, StoredError};
 use crate::projection::{BoxError, page};

@@ -11,8 +11,7 @@ use crate::base::limits::{
     REMINDER_RETRY, SAGA_FOREIGN_CALL_TIME, SAGA_FOREIGN_KEY_TIME, SAGA_JOURNAL_BYTES, SAGA_STEPS,
 };
 use crate::base::time;
-use crate::persistence::journal::millis;
-use crate::persistence::store::{EntityId, RecordId};
+use crate::persistence::store::{EntityId, RecordId, millis};
 use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::saga::child::Request;
 use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};

@@ -40,8 +40,7 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::SAGA_EARLY_SIGNAL_TTL;
 use crate::base::rng::Rng;
 use crate::persistence::entity::Entity;
-use crate::persistence::journal::millis;
-use crate::persistence::store::{EntityId, RecordId};
+use crate::persistence::store::{EntityId, RecordId, millis};
 use crate::persistence::stored_call::StoredCall;
 use crate::system::ActorSystem;
 

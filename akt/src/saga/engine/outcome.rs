@@ -6,7 +6,7 @@ use super::{Engine, FailedAttempt, REASON_BYTES};
 use crate::base::limits::DURABLE_RECORD_BYTES;
 use crate::base::rng::Rng;
 use crate::base::text::Sanitized;
-use crate::persistence::journal::millis;
+use crate::persistence::store::millis;
 use crate::saga::journal::{Entry, Journal, Pending, Wait};
 use crate::saga::step::{AttemptError, Outcome, Step, taken_reason};
 use crate::saga::{StepFailure, shortened};

@@ -19,8 +19,7 @@ use crate::base::time;
 use crate::persistence::FailedCall;
 use crate::persistence::data::tasks::TaskState;
 use crate::persistence::data::{CallId, StoredEntity, WaitingCall};
-use crate::persistence::journal::unix_millis;
-use crate::persistence::store::{EntityId, RecordId};
+use crate::persistence::store::{EntityId, RecordId, unix_millis};
 use crate::wire::json::Converter;
 
 /// A request that filters or checks rows returns a cursor after this long.

@@ -14,8 +14,7 @@ use crate::admin::http::sagas::{find_kind, find_sagas, not_started};
 use crate::admin::rows::{Column, Format};
 use crate::admin::state::Shared;
 use crate::dispatch::task;
-use crate::persistence::journal::unix_millis;
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, unix_millis};
 use crate::saga::{SagaStatus, StepRecord};
 use crate::wire::KeyBytes;
 

@@ -17,7 +17,7 @@ use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT, Latest, READ_INTERVAL
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::STORE_TIMEOUT;
 use crate::base::time;
-use crate::persistence::journal::{unavailable, unix_millis};
+use crate::persistence::store::{unavailable, unix_millis};
 use crate::system::ActorSystem;
 
 /// The time that a host has for its heartbeat, besides its next read and the latency of the store.

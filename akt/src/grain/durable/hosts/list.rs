@@ -12,10 +12,11 @@ use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::persistence::data::StoredKind;
 use crate::persistence::format::HOSTS_KIND;
-use crate::persistence::journal::{Journal, unavailable};
+use crate::persistence::journal::Journal;
 use crate::persistence::record_kind::RecordKind;
 use crate::persistence::store::{
     Activation, EntityId, LogSync, PollRead, PollResult, Record, RecordId, Store, WriteOutcome,
+    unavailable,
 };
 use crate::remote::cbor;
 use crate::wire::KindId;

@@ -14,9 +14,9 @@ use crate::actor::StoreError;
 use crate::base::limits::STORE_RETRY;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
-use crate::persistence::journal::{Journal, bounded};
+use crate::persistence::journal::Journal;
 use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
-use crate::persistence::store::{Record, Store};
+use crate::persistence::store::{Record, Store, bounded};
 use crate::wire::KindId;
 
 /// How long a record outlasts its last heartbeat, unless it is a member's.

@@ -15,8 +15,7 @@ use crate::base::limits::STORE_TIMEOUT;
 use crate::base::time;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::fields::entries::detached;
-use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::store::{RecordPage, RecordRange};
+use crate::persistence::store::{RecordPage, RecordRange, bounded, unavailable};
 
 /// How often a page is read. Only an activation that raises its own epoch needs more than one.
 const ATTEMPTS: usize = 3;

@@ -29,8 +29,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::time;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::write_size;
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::{EntityId, Record, Write, WriteOutcome};
+use crate::persistence::store::{EntityId, Record, Write, WriteOutcome, unavailable};
 
 /// How long a responder waits for the requester's write, which takes one read of the store.
 const OFFER_WAIT: Duration = Duration::from_millis(5);

@@ -42,8 +42,8 @@ use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
 use crate::persistence::entity::fields::undo::Undo;
 use crate::persistence::entity::transaction::join::PartCall;
-use crate::persistence::journal::{superseded, unavailable};
-use crate::persistence::store::{Activation, EntityId, Write};
+use crate::persistence::journal::superseded;
+use crate::persistence::store::{Activation, EntityId, Write, unavailable};
 use crate::wire::inspect::Composite;
 
 /// Also bounds the transactions of one grain that one failure aborts.

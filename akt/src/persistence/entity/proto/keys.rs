@@ -19,12 +19,11 @@ use crate::base::limits::{
 };
 use crate::persistence::digest::Digest;
 use crate::persistence::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
-use crate::persistence::journal::{millis, unavailable};
 use crate::persistence::key_record::{KeyRecord, Retention};
 use crate::persistence::key_scope::{KeyScope, Owner};
 #[cfg(feature = "saga")]
 use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{EntityId, Record};
+use crate::persistence::store::{EntityId, Record, millis, unavailable};
 use crate::persistence::{expiry, http_key};
 
 /// An idempotency key of one handler.

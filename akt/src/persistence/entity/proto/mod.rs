@@ -84,8 +84,7 @@ use crate::actor::durable::{Status, StepNumber, Undone};
 use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
 use crate::persistence::DurableOptions;
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::EntityId;
+use crate::persistence::store::{EntityId, unavailable};
 
 #[derive(Default)]
 #[cfg_attr(test, derive(Hash))]

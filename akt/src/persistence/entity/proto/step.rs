@@ -20,8 +20,7 @@ use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES};
 use crate::persistence::DurableOptions;
 use crate::persistence::entity::fields::indexes::IndexedValues;
 use crate::persistence::entity::fields::undo::{Discard, Undo};
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::Record;
+use crate::persistence::store::{Record, unavailable};
 
 #[derive(Default)]
 #[cfg_attr(test, derive(Hash))]

@@ -19,8 +19,8 @@ use crate::base::limits::TRANSACTION_READ_CHECKS;
 use crate::base::rng::Rng;
 use crate::persistence::entity::driver::writes::{WriteNotice, complete, no_key, write_as_owner};
 use crate::persistence::entity::proto::{Epoch, Found, ReminderChanges, is_error, write_size};
-use crate::persistence::journal::{bounded, superseded};
-use crate::persistence::store::{EntityId, LogSync, Write, WriteOutcome};
+use crate::persistence::journal::superseded;
+use crate::persistence::store::{EntityId, LogSync, Write, WriteOutcome, bounded};
 use crate::persistence::unchanged;
 
 pub(crate) fn conflict() -> StoreError {

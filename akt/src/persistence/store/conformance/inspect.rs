@@ -58,7 +58,7 @@ pub(super) async fn check(store: &dyn Store, other: &dyn InspectableStore) -> Ch
 async fn check_removal(store: &dyn Store, other: &dyn InspectableStore) -> Checked {
     const KIND: &str = "removed";
     const FLOOR: u64 = 7;
-    let sweep = EntityId::new(crate::persistence::format::SWEEP_KIND, KIND);
+    let sweep = EntityId::new(crate::persistence::store::SWEEP_KIND, KIND);
     commit(
         store,
         Write {

@@ -26,7 +26,7 @@ use crate::base::limits::{POSTGRES_POOL_SIZE, STORE_BATCH_BYTES};
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::format::HOSTS_KIND;
-use crate::persistence::journal::unavailable;
+use crate::persistence::store::unavailable;
 
 /// A store for tests, which keeps its data in memory. Clones share their data and faults.
 #[derive(Clone)]

@@ -2,12 +2,11 @@
 
 use super::{Data, MemoryStore, Stored};
 use crate::actor::StoreError;
-use crate::persistence::journal::unavailable;
 use crate::persistence::store::projections::TIMELINE_CHANGED;
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, EntityId, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFeature, StoreFuture, StoredProjection,
-    Value, positions,
+    Value, positions, unavailable,
 };
 
 fn no_sql<'a, T>() -> StoreFuture<'a, T> {

@@ -13,9 +13,7 @@ use super::pool::Pool;
 use super::slices::LockedSlices;
 use crate::actor::StoreError;
 use crate::base::time;
-use crate::persistence::batch;
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::{EntityId, Write, WriteOutcome, int};
+use crate::persistence::store::{EntityId, Write, WriteOutcome, int, lock_wait, unavailable};
 
 /// `IS TRUE` makes the planner use a hashed subplan instead of a join.
 const IS_ACCEPTED: &str = "(w.i IN (SELECT i FROM accepted)) IS TRUE";
@@ -127,7 +125,7 @@ pub(super) async fn commit(
     writes: &[Write],
     groups: &[Group],
 ) -> Result<Vec<WriteOutcome>, StoreError> {
-    if !batch::is_in_batch() {
+    if !lock_wait::is_in_batch() {
         return execute(pool, writes, groups, None).await;
     }
     locked.recheck(pool, writes).await?;

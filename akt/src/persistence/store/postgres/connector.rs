@@ -26,7 +26,7 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task::{self, TaskHandle};
-use crate::persistence::journal::unavailable;
+use crate::persistence::store::unavailable;
 
 pub(super) struct Connector {
     pub(super) settings: Settings,

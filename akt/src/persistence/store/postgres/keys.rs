@@ -15,7 +15,7 @@ use super::pool::{Database, Pool};
 use super::{bytes, entity, number};
 use crate::actor::StoreError;
 use crate::persistence::encryption::{KeyStore, StoredKey};
-use crate::persistence::startup;
+use crate::persistence::store::retry_at_start;
 use crate::persistence::store::schema::{Schema, Script};
 use crate::persistence::store::{EntityId, StoreFuture, StoreProfile, int};
 
@@ -76,7 +76,7 @@ impl PostgresKeyStore {
 
     async fn open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
         // A key store is opened before its node, whose retries therefore do not cover it.
-        startup::retry(StoreError::is_transient, || {
+        retry_at_start(StoreError::is_transient, || {
             Self::try_open(url, password.clone())
         })
         .await

@@ -13,9 +13,8 @@ use crate::actor::StoreError;
 use crate::base::limits::{POSTGRES_LOCK_TIMEOUT, POSTGRES_MAINTENANCE_WAIT};
 use crate::base::time;
 use crate::dispatch::task;
-use crate::persistence::journal::unavailable;
-use crate::persistence::startup;
 use crate::persistence::store::schema::{IN_USE_BACKOFF, IN_USE_WAIT, Installed, Schema, in_use};
+use crate::persistence::store::{retry_at_start, unavailable};
 
 /// The tables that `lock_out.sql` and the scripts lock.
 const TABLES: &[&str] = &[
@@ -248,7 +247,7 @@ pub(super) async fn ensure_indexes(pool: &Pool) -> Result<(), StoreError> {
 
 async fn build_indexes(pool: Pool, indexes: Vec<Index>) {
     for index in indexes {
-        let mut build = Box::pin(startup::retry(is_full, || {
+        let mut build = Box::pin(retry_at_start(is_full, || {
             build_index(&pool.database, index)
         }));
         let result = loop {

@@ -69,8 +69,7 @@ use super::{
 use crate::actor::StoreError;
 use crate::base::limits::STORE_BATCH_BYTES;
 use crate::dispatch::task;
-use crate::persistence::journal::{bounded, unavailable};
-use crate::persistence::startup;
+use crate::persistence::store::{bounded, retry_at_start, unavailable};
 
 const SCHEMA: Schema = Schema {
     meta: "akt_meta",
@@ -163,7 +162,7 @@ impl PostgresStore {
     }
 
     async fn open(url: &str, password: Option<Password>) -> Result<Self, StoreError> {
-        startup::retry(is_not_ready, || Self::try_open(url, password.clone())).await
+        retry_at_start(is_not_ready, || Self::try_open(url, password.clone())).await
     }
 
     /// Like [`connect`](Self::connect), but leaves retries to the caller.

@@ -17,9 +17,8 @@ use super::{dates, owners};
 use crate::persistence::backup::BackupError;
 use crate::persistence::backup::outputs::{self, OutputTable, table_names};
 use crate::persistence::backup::tables::{Batch, Item, Row};
-use crate::persistence::journal::unavailable;
-use crate::persistence::store::Value;
 use crate::persistence::store::manifest::{self, Manifest, quote_table};
+use crate::persistence::store::{Value, unavailable};
 
 /// Any server reads this text back exactly. A policy that would hide rows fails the export.
 const EXACT_OUTPUT: &str = "

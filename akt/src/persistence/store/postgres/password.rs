@@ -14,7 +14,7 @@ use super::parameters::Parameters;
 use super::settings::{DEFAULT_SOCKET_FOLDERS, Host};
 use crate::actor::StoreError;
 use crate::dispatch::task;
-use crate::persistence::journal::unavailable;
+use crate::persistence::store::unavailable;
 
 type BoxError = Box<dyn Error + Send + Sync>;
 type Callback = Arc<dyn Fn() -> BoxFuture<'static, Result<String, BoxError>> + Send + Sync>;

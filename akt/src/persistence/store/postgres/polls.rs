@@ -9,7 +9,6 @@ use tokio_postgres::types::ToSql;
 
 use super::pool::Pool;
 use crate::actor::StoreError;
-use crate::persistence::batch::without_lock_retries;
 use crate::persistence::store::{
     Activation, EntityId, PollRead, PollResult, Positions, Record, Snapshot, StoredProjection, int,
     positions,
@@ -200,7 +199,7 @@ async fn select(pool: &Pool, reads: &[PollRead]) -> Result<Vec<Row>, StoreError>
     let (operations, kinds, keys, after, before, most, first_wakes) = &columns;
     let parameters: [&(dyn ToSql + Sync); _] =
         [operations, kinds, keys, after, before, most, first_wakes];
-    without_lock_retries(Box::pin(pool.query(&sql, &parameters))).await
+    Box::pin(pool.query_once(&sql, &parameters)).await
 }
 
 fn result_of(read: PollRead, rows: Vec<Found>) -> PollResult {

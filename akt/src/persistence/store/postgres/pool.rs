@@ -23,8 +23,7 @@ use super::transaction::Transaction;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
-use crate::persistence::batch;
-use crate::persistence::journal::unavailable;
+use crate::persistence::store::{lock_wait, unavailable};
 
 /// The timeouts are below `STORE_TIMEOUT`, so that a statement's outcome is known, and a paused
 /// client's locks are released before others give up.
@@ -372,7 +371,7 @@ impl Pool {
             };
             // After either of these errors, the server has rolled the statement back.
             if error.code() == Some(&SqlState::LOCK_NOT_AVAILABLE) {
-                if batch::is_in_batch() || time::now() >= deadline {
+                if lock_wait::is_in_batch() || time::now() >= deadline {
                     break Err(caused_by(StoreError::locked(), error));
                 }
             } else if error.code() != Some(&SqlState::T_R_DEADLOCK_DETECTED) {

@@ -18,12 +18,11 @@ use super::transaction::Transaction;
 use super::{PostgresStore, bytes, dates, number, owners, range_columns};
 use crate::actor::StoreError;
 use crate::persistence::format::rejected;
-use crate::persistence::journal::unavailable;
 use crate::persistence::store::projections::{SELECT_HISTORIES, TIMELINE_CHANGED};
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int, manifest,
-    positions,
+    positions, unavailable,
 };
 
 type BoxError = Box<dyn std::error::Error + Send + Sync>;

@@ -16,7 +16,7 @@ use super::{environment, liveness};
 use crate::actor::StoreError;
 use crate::base::limits::{POSTGRES_IDLE_TIMEOUT, POSTGRES_POOL_SIZE};
 use crate::dispatch::task;
-use crate::persistence::journal::unavailable;
+use crate::persistence::store::unavailable;
 
 /// Where Linux distributions put the server's socket, and where PostgreSQL itself does.
 pub(super) const DEFAULT_SOCKET_FOLDERS: [&str; 2] = ["/var/run/postgresql", "/tmp"];

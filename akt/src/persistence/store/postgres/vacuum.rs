@@ -12,7 +12,7 @@ use super::pool::Pool;
 use super::warning::Warning;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
-use crate::persistence::journal::bounded;
+use crate::persistence::store::bounded;
 
 const CHECK_INTERVAL: Duration = Duration::from_mins(1);
 

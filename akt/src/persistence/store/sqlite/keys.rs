@@ -12,9 +12,8 @@ use super::{blocking, connect, failed};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
 use crate::persistence::encryption::{KeyStore, StoredKey};
-use crate::persistence::journal::unavailable;
 use crate::persistence::store::schema::{Schema, Script};
-use crate::persistence::store::{EntityId, StoreFuture, int};
+use crate::persistence::store::{EntityId, StoreFuture, int, unavailable};
 
 const SCHEMA: Schema = Schema {
     meta: "akt_keys_meta",

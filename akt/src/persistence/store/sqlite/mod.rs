@@ -32,7 +32,7 @@ use super::{
 };
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
-use crate::persistence::journal::unavailable;
+use crate::persistence::store::unavailable;
 
 const SCHEMA: Schema = Schema {
     meta: "akt_meta",

@@ -9,9 +9,8 @@ use super::{SqliteStore, blocking, commit_failed, connect, failed, projections, 
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
 use crate::persistence::format::rejected;
-use crate::persistence::journal::unavailable;
 use crate::persistence::rename::{Ending, KindRename, Session};
-use crate::persistence::store::{Statement, StoreFuture, Value};
+use crate::persistence::store::{Statement, StoreFuture, Value, unavailable};
 
 /// Closing the connection rolls its transaction back.
 struct Exclusive(Arc<Mutex<Connection>>);

@@ -8,7 +8,7 @@ use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode
 use super::SqliteStore;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
-use crate::persistence::journal::unavailable;
+use crate::persistence::store::unavailable;
 
 /// What a URL refers to.
 enum Target {
