@@ -259,7 +259,7 @@ fn restore<G: Grain, S: Wire>(
     let value = S::decode_named(bytes, None)?;
     #[cfg(feature = "persistence")]
     if let Some(durability) = G::DURABILITY {
-        use crate::persistence::format::{encode_state, load_state};
+        use crate::persistence::records::format::{encode_state, load_state};
         let initial = encode_state((durability.state)(grain))?;
         *field(grain) = value;
         return Ok(load_state((durability.state)(grain), &initial)?);

@@ -395,7 +395,7 @@ mod tests {
     use super::*;
     use crate::actor::StoreError;
     use crate::grain::TransactionError;
-    use crate::persistence::format::check_idempotency_key;
+    use crate::persistence::records::format::check_idempotency_key;
 
     #[test]
     fn idempotency_key_of_the_wrong_length_is_invalid_input() {

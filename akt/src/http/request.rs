@@ -13,7 +13,7 @@ use crate::actor::call::kind::CallKey;
 use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::HTTP_IDEMPOTENCY_KEY_BYTES;
-use crate::persistence::http_key::HTTP_KEY_PREFIX;
+use crate::persistence::keys::http_key::HTTP_KEY_PREFIX;
 use crate::wire::json::{Fields, Json, Object};
 use crate::wire::nested_json::read_json;
 

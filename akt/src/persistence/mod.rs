@@ -41,73 +41,50 @@
 // Reminders and durable sends are delivered by the grain service.
 #![cfg_attr(not(feature = "cluster"), allow(dead_code))]
 
+mod backends;
 pub(crate) mod backfill;
 pub mod backup;
-mod batch;
 pub(crate) mod collections;
 #[cfg(feature = "cluster")]
 pub mod data;
-pub(crate) mod digest;
 #[cfg(feature = "encryption")]
 pub mod encryption;
 pub(crate) mod entity;
-mod epochs;
-mod event_reader;
-pub(crate) mod expiry;
-mod failed_call;
-mod find;
-pub(crate) mod format;
-pub(crate) mod generations;
-pub(crate) mod http_key;
 pub(crate) mod identity;
 pub(crate) mod index;
+pub(crate) mod jobs;
 pub(crate) mod journal;
-mod key_record;
-mod key_scan;
-pub(crate) mod key_scope;
-pub(crate) mod key_sweep;
-mod keyed;
+pub(crate) mod keys;
 pub(crate) mod listing;
 mod measures;
 pub(crate) mod ordered;
-pub(crate) mod poll_timer;
-pub(crate) mod polling;
-pub(crate) mod record_kind;
+pub(crate) mod records;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(crate) mod rename;
-pub(crate) mod renamed_keys;
-pub(crate) mod restore;
-mod retired_key;
-mod sharing;
 mod snapshot;
 mod source;
-pub(crate) mod startup;
 pub mod store;
-pub(crate) mod stored_call;
-pub(crate) mod task;
 pub(crate) mod task_failure;
 mod traits;
 mod unchanged;
-#[cfg(any(feature = "cluster", feature = "encryption"))]
-mod undelivered;
 
 #[cfg(feature = "macros")]
 pub use akt_macros::OrderedKey;
+pub use backends::memory::{Fault, MemoryStore};
+#[cfg(feature = "postgres")]
+pub use backends::postgres::PostgresStore;
+#[cfg(feature = "sqlite")]
+pub use backends::sqlite::SqliteStore;
 pub use collections::{DurableLog, DurableMap};
-pub use failed_call::FailedCall;
 pub use index::Index;
-pub use keyed::KeyedCall;
+pub use keys::keyed::KeyedCall;
 pub use ordered::{OrderedBorrow, OrderedKey, OrderedPrefix};
+pub use records::failed_call::FailedCall;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub use rename::KindRename;
 pub use source::StoreSource;
 #[doc(inline)]
 pub use store::Store;
-pub use store::memory::{Fault, MemoryStore};
-#[cfg(feature = "postgres")]
-pub use store::postgres::PostgresStore;
-#[cfg(feature = "sqlite")]
-pub use store::sqlite::SqliteStore;
 pub use traits::{Apply, Durable, EventSourced};
 #[doc(hidden)]
 pub use traits::{DurableOptions, describe_events, durability, replay_event};

@@ -17,11 +17,12 @@ use crate::actor::{AnyRef, StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::DURABLE_STATE_BYTES;
 use crate::base::panic::{catch, discard};
 use crate::base::text::Sanitized;
+use crate::persistence::DurableOptions;
 use crate::persistence::collections::{fields_of, is_unloaded, mark_if_in_use, prefixes_in};
-use crate::persistence::event_reader::EventReader;
-use crate::persistence::format::rejected;
+use crate::persistence::journal::event_reader::EventReader;
+use crate::persistence::records::format;
+use crate::persistence::records::format::rejected;
 use crate::persistence::store::{EntityId, Snapshot, Store, bounded};
-use crate::persistence::{DurableOptions, format};
 use crate::system::ActorSystem;
 use crate::wire::inspect::{Composite, Field};
 use crate::wire::{

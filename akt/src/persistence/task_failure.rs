@@ -10,9 +10,9 @@ use std::fmt::Display;
 use std::time::Duration;
 
 use super::journal::Journal;
+use super::records::stored_call::StoredCall;
+use super::records::task::{StoredTask, name_in};
 use super::store::{EntityId, Record};
-use super::stored_call::StoredCall;
-use super::task::{StoredTask, name_in};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
     TASK_BACKOFF, TASK_CRASH_BACKOFF, TASK_SUSPECT_CRASHES, TASK_SUSPECT_GROUPS,

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::entity::Entity;
-use super::format;
 use super::index::IndexSpec;
+use super::records::format;
 use crate::actor::{Actor, ActorSpec, Ctx, Durability, StoredSchema, StoredState};
 use crate::base::limits;
 use crate::wire::{NamedError, Wire, WireType, fingerprint};

@@ -4,9 +4,9 @@
 //! write fences other attempts.
 
 use super::StoreError;
-use super::format;
 use super::journal::Journal;
-use super::record_kind::RecordKind;
+use super::records::format;
+use super::records::record_kind::RecordKind;
 use super::store::{EntityId, Record, RecordId, Write};
 
 /// The entity was the same at all of these sequences.

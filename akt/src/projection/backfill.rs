@@ -20,8 +20,8 @@ use crate::base::time;
 use crate::grain::durable::hosts::backfills::{self, Backfill};
 use crate::persistence::Store;
 use crate::persistence::backfill::{self, LatestEvent};
-use crate::persistence::format::rejected;
 use crate::persistence::journal::Journal;
+use crate::persistence::records::format::rejected;
 use crate::persistence::store::{EntityId, Event, bounded};
 use crate::system::ActorSystem;
 

@@ -14,8 +14,9 @@ use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
 use crate::base::time;
+use crate::persistence::Store;
+use crate::persistence::records::format;
 use crate::persistence::store::{EntityId, LogSync, Write, WriteOutcome, bounded};
-use crate::persistence::{Store, format};
 use crate::wire::stable_id;
 
 /// The kind of the entities that mark projections as started. It is part of the stored format.

@@ -14,8 +14,9 @@ use super::build::Generation;
 use super::{Event, Feed, OnError};
 use crate::base::backoff::Backoff;
 use crate::base::{panic, time};
+use crate::persistence::DurableOptions;
+use crate::persistence::records::format;
 use crate::persistence::store::{self, EntityId, Parameters, Statement};
-use crate::persistence::{DurableOptions, format};
 use crate::system::ActorSystem;
 use crate::wire::GrainKey;
 

@@ -3,7 +3,7 @@
 use crate::actor::StoreError;
 use crate::base::limits::PROJECTION_BATCH;
 use crate::persistence::Store;
-use crate::persistence::format::removed_history;
+use crate::persistence::records::format::removed_history;
 use crate::persistence::store::{History, bounded};
 
 /// Returns the least complete history of any entity of `kind`.

@@ -15,9 +15,9 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN, STORE_TIMEOUT};
 use crate::base::time;
 use crate::persistence::data::schema::programs::{Category, Program, Programs};
-use crate::persistence::journal::Journal;
+use crate::persistence::journal::{Journal, startup};
 use crate::persistence::store::{StoredProjection, bounded, retry_at_start};
-use crate::persistence::{Store, identity, startup};
+use crate::persistence::{Store, identity};
 use crate::system::ActorSystem;
 
 /// How projections are added to a node.

@@ -19,11 +19,12 @@ use super::history;
 use super::page::{SlicePosition, position};
 use super::parts::root_name;
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::persistence::Store;
+use crate::persistence::records::format;
 use crate::persistence::store::{
     History, Positions, ProjectionChange, ProjectionWrite, SLICES, SaveOutcome, Statement,
     StoredProjection, bounded,
 };
-use crate::persistence::{Store, format};
 
 /// The numbers are part of the stored format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

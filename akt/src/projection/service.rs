@@ -30,12 +30,12 @@ use crate::base::rng::Rng;
 use crate::base::time;
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, JoinHandle, TaskHandle};
-use crate::persistence::journal::Journal;
+use crate::persistence::Store;
+use crate::persistence::journal::{Journal, startup};
 use crate::persistence::store::{
     PollRead, PollResult, Positions, ProjectionChange, SLICES, SaveOutcome, Statement, bounded,
     retry_at_start,
 };
-use crate::persistence::{Store, startup};
 use crate::system::{ActorSystem, Phase};
 
 /// The projections that a system runs.

@@ -6,7 +6,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::shortened;
 use crate::actor::durable::methods::MethodTable;
-use crate::persistence::digest::Digest;
+use crate::persistence::records::digest::Digest;
 use crate::wire::MethodId;
 
 /// The length at which the text of recorded arguments is cut off.

@@ -10,8 +10,8 @@ use akt_macros::message;
 use bytes::Bytes;
 
 use crate::actor::StoreError;
+use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::store::EntityId;
-use crate::persistence::stored_call::StoredCall;
 use crate::wire::Arguments;
 
 /// A saga that was started with [`SagaCtx::start_child`](super::SagaCtx::start_child).

@@ -23,7 +23,7 @@ use crate::actor::{Call, WireProtocol};
 use crate::base::limits::{SAGA_PARALLEL_BYTES, SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
 use crate::grain::transaction::EncodedTransaction;
 use crate::grain::{Calls, Grain, GrainExt, TransactionError};
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::persistence::store::millis;
 use crate::system::ActorSystem;
 use crate::wire::differences::{Differences, observe};

@@ -10,7 +10,7 @@ use super::replay::Kind;
 use super::signal_pages::Page;
 use super::{Saga, SagaStatus};
 use crate::actor::StoreError;
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::system::ActorSystem;
 use crate::wire::Wire;
 use crate::wire::inspect::describe;

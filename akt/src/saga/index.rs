@@ -8,11 +8,12 @@ use bytes::Bytes;
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::data::Page;
-use crate::persistence::format::SUSPENDED_SAGAS_KIND;
+use crate::persistence::jobs::expiry;
 use crate::persistence::journal::Journal;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::listing;
+use crate::persistence::records::format::SUSPENDED_SAGAS_KIND;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, RecordId, bounded};
-use crate::persistence::{expiry, listing};
 use crate::system::ActorSystem;
 
 fn owner(kind: &str) -> EntityId {

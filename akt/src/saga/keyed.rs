@@ -22,8 +22,8 @@ use crate::grain::Grains;
 use crate::grain::transaction::Begin;
 use crate::persistence::entity::Entity;
 use crate::persistence::journal::Journal;
+use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::store::RecordId;
-use crate::persistence::stored_call::StoredCall;
 use crate::system::ActorSystem;
 use crate::wire::KindId;
 

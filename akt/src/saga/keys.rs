@@ -9,7 +9,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 use super::Saga;
 use super::journal::{Entry, Journal, KeyedAttempt, Patch};
 use crate::base::identity::Identity;
-use crate::persistence::format::SAGA_KEY_PREFIX;
+use crate::persistence::records::format::SAGA_KEY_PREFIX;
 
 /// The patch that marks the journal of a saga with SHA-256 keys. A journal without it has XXH3 keys.
 pub(super) const SHA256_PATCH: &str = "akt.sha256_keys";

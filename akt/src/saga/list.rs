@@ -21,7 +21,7 @@ use crate::base::time;
 use crate::grain::Grains;
 use crate::grain::index::Target;
 use crate::persistence::data::{DataError, DataStream, Page, StoredEntity, StoredKind, paged};
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::persistence::store::EntityId;
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, Wire};

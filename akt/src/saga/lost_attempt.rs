@@ -25,8 +25,8 @@ use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::journal::Journal;
-use crate::persistence::record_kind::RecordKind;
-use crate::persistence::restore::CommittedRow;
+use crate::persistence::journal::restore::CommittedRow;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{RecordId, bounded};
 use crate::system::ActorSystem;
 

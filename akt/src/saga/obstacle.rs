@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::journal::Entry;
-use crate::persistence::format::DecodeFailure;
+use crate::persistence::records::format::DecodeFailure;
 
 /// Why a saga cannot continue.
 pub(super) struct Obstacle {

@@ -7,7 +7,7 @@ use rkyv::{Archive, Deserialize, Serialize};
 
 use super::obstacle::{Difference, Obstacle};
 use crate::actor::StoreError;
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::system::ActorSystem;
 use crate::wire::{
     EncodeError, NamedError, NamedReader, NamedWriter, Purpose, Schema, SchemaWriter,

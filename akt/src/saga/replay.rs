@@ -14,7 +14,7 @@ use super::step::{Action, Step};
 use super::{Saga, SagaCtx, payload};
 use crate::base::backoff::Backoff;
 use crate::base::panic::catch;
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::supervision::Failure;
 use crate::system::ActorSystem;
 

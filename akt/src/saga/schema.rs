@@ -13,7 +13,7 @@ use super::step_records::StepRecords;
 use super::{Saga, SignalType};
 use crate::persistence::data::StoredEntity;
 use crate::persistence::data::schema::{Embedded, Finding, ValueCheck};
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::persistence::store::EntityId;
 use crate::schema::Contracts;
 use crate::system::ActorSystem;

@@ -14,9 +14,10 @@ use super::signal::{Buffered, INLINE_BYTES, wait_label};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::DURABLE_RECORD_BYTES;
 use crate::persistence::entity::Entity;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::journal as store;
+use crate::persistence::records::format;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{Record, RecordId, bounded};
-use crate::persistence::{format, journal as store};
 use crate::system::ActorSystem;
 
 const PAGE_BYTES: usize = 2 * DURABLE_RECORD_BYTES;

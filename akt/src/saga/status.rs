@@ -7,7 +7,7 @@ use akt_macros::message;
 use super::Saga;
 use super::journal::{Cause, State};
 use crate::actor::AskFault;
-use crate::persistence::format;
+use crate::persistence::records::format;
 
 /// The state of a saga.
 #[message(part, name = "akt.saga.Status")]

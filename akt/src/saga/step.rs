@@ -23,9 +23,9 @@ use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::Grains;
 use crate::grain::transaction::Begin;
-use crate::persistence::format;
+use crate::persistence::records::format;
+use crate::persistence::records::stored_call::{CallFailure, StoredCall};
 use crate::persistence::store::EntityId;
-use crate::persistence::stored_call::{CallFailure, StoredCall};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KindId, MethodId, Wire, may_show_redacted, stable_id};
 

@@ -9,9 +9,10 @@ use super::journal::{Entry, Journal, State};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{SAGA_STEPS_INLINE, STORE_PAGE};
 use crate::persistence::entity::Entity;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::journal as store;
+use crate::persistence::records::format;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, bounded};
-use crate::persistence::{format, journal as store};
 use crate::system::ActorSystem;
 
 fn name(index: u32) -> Bytes {

@@ -5,8 +5,9 @@ use std::fmt::{self, Debug};
 use std::sync::Arc;
 
 use crate::actor::{Actor, AskError, Call, WireProtocol};
+use crate::persistence::records::format;
 use crate::persistence::store::{EntityId, LogSync, Write};
-use crate::persistence::{Durable, EventSourced, MemoryStore, Store, format};
+use crate::persistence::{Durable, EventSourced, MemoryStore, Store};
 use crate::system::ActorSystem;
 
 /// The store and the settings with which a scenario runs its actor.

@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use super::scenario::Stage;
 use crate::actor::{Actor, AskError, Call};
+use crate::persistence::records::format;
 use crate::persistence::store::{LogSync, Snapshot};
-use crate::persistence::{Durable, Store, format};
+use crate::persistence::{Durable, Store};
 
 /// Tests one call to a durable actor or grain, given its stored state.
 ///

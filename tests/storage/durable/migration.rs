@@ -127,7 +127,7 @@ async fn sqlite_migrates_after_a_process_was_killed_in_a_migration() {
     // Without a cache, the unfinished transaction reaches the log.
     kill(file.hold(concat!(
         "PRAGMA cache_size = 0; BEGIN IMMEDIATE;",
-        include_str!("../../../akt/src/persistence/store/sqlite/v2.sql"),
+        include_str!("../../../akt/src/persistence/backends/sqlite/v2.sql"),
     )));
     assert_eq!(file.version(), 1);
     check_sample(&file.url(), SEND_LAST).await;

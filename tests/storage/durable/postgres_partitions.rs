@@ -30,7 +30,7 @@ const TABLES: [(&str, &str, &str, &str); 4] = [
 async fn create_tables(url: &str) -> Client {
     PostgresStore::connect(url).await.unwrap();
     let client = connect(url).await;
-    let indexes = include_str!("../../../akt/src/persistence/store/postgres/secondary.sql");
+    let indexes = include_str!("../../../akt/src/persistence/backends/postgres/secondary.sql");
     client.batch_execute(indexes).await.unwrap();
     client
 }

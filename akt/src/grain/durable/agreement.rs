@@ -15,8 +15,7 @@ use crate::cluster::Cluster;
 use crate::grain::handoff;
 use crate::grain::proto::{Request, Response};
 use crate::grain::service::Service;
-use crate::persistence::journal::Journal;
-use crate::persistence::startup;
+use crate::persistence::journal::{Journal, startup};
 use crate::remote::{ControlError, NodeId};
 use crate::wire::KindId;
 

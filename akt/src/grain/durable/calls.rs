@@ -10,10 +10,10 @@ use crate::actor::{Actor, Call, Ctx, StoreError, WireProtocol};
 use crate::grain::Grain;
 use crate::grain::task::is_reserved;
 use crate::persistence::entity::{Entity, NewReminder};
-use crate::persistence::format::{check_name, rejected};
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::format::{check_name, rejected};
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::{Callback, Repeat, ReplyTo, StoredCall};
 use crate::persistence::store::{EntityId, millis, unix_millis};
-use crate::persistence::stored_call::{Callback, Repeat, ReplyTo, StoredCall};
 use crate::persistence::{Durable, FailedCall};
 use crate::system::SystemExt;
 

@@ -6,7 +6,7 @@ use tokio::sync::oneshot;
 
 use crate::actor::{AskFault, InboundCall, ReplySink};
 use crate::grain::service::Service;
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::wire::{AlignedBuffer, EncodeError, KindId};
 
 #[cfg(feature = "saga")]

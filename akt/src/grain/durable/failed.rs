@@ -4,9 +4,10 @@ use std::time::SystemTime;
 
 use crate::grain::spec::kind_of;
 use crate::grain::{Grain, Grains};
+use crate::persistence::jobs::expiry;
 use crate::persistence::journal::Journal;
 use crate::persistence::store::unix_millis;
-use crate::persistence::{Durable, FailedCall, StoreError, expiry};
+use crate::persistence::{Durable, FailedCall, StoreError};
 
 impl Grains {
     /// Returns the first `limit` reminders and durable sends for which a grain of this kind returned

@@ -13,7 +13,7 @@ use crate::base::time::{self, Pulse};
 use crate::grain::proto::Contest;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
-use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
+use crate::persistence::journal::poll_timer::{PollTimer, SKIP_LIMIT};
 use crate::persistence::store::{PollRead, PollResult};
 use crate::system::ActorSystem;
 

@@ -26,8 +26,8 @@ use crate::base::join::join_all;
 use crate::base::limits::{REMINDER_POLL_INTERVAL, STORE_PAGE};
 use crate::base::time;
 use crate::grain::service::Service;
+use crate::persistence::journal::poll_timer::{PollTimer, SKIP_LIMIT};
 use crate::persistence::journal::{DurableGrains, Journal};
-use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
 use crate::persistence::store::{Claim, bounded, millis};
 
 /// Bounds the query rate, for example while another node has the due records locked.

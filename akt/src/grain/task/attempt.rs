@@ -31,11 +31,14 @@ use crate::base::panic::discard;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::service::Service;
-use crate::persistence::format::{self, payload};
 use crate::persistence::journal::Journal;
+use crate::persistence::records::format;
+use crate::persistence::records::format::payload;
+use crate::persistence::records::stored_call::StoredCall;
+use crate::persistence::records::task::{
+    Action, AttemptId, EarlyClaim, Report, StoredTask, name_in,
+};
 use crate::persistence::store::EntityId;
-use crate::persistence::stored_call::StoredCall;
-use crate::persistence::task::{Action, AttemptId, EarlyClaim, Report, StoredTask, name_in};
 use crate::persistence::task_failure::{Failure, TaskErrorKind};
 use crate::system::ActorSystem;
 use crate::wire::{KindId, NamedError, NamedReader, UnknownFields};

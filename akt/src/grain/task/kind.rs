@@ -21,7 +21,7 @@ use crate::base::limits::{TASK_EARLY_CLAIMS, TASK_QUEUE};
 use crate::base::panic::{catch, discard};
 use crate::grain::handoff::Coordinator;
 use crate::grain::proto::Layout;
-use crate::persistence::task::StoredTask;
+use crate::persistence::records::task::StoredTask;
 use crate::persistence::task_failure::Policy;
 use crate::remote::NodeId;
 use crate::system::ActorSystem;

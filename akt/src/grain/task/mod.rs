@@ -57,13 +57,14 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{
     TASK_BACKOFF, TASK_GRACE_PERIOD, TASK_LIMIT, TASK_WAITING_CHECK_INTERVAL,
 };
+use crate::persistence::Durable;
 use crate::persistence::data::schema::TaskType;
+use crate::persistence::records::format;
+use crate::persistence::records::stored_call::StoredCall;
+use crate::persistence::records::task::StoredTask;
 use crate::persistence::store::EntityId;
-use crate::persistence::stored_call::StoredCall;
-use crate::persistence::task::StoredTask;
 use crate::persistence::task_failure::{Failure, FailureCall, Policy};
 pub use crate::persistence::task_failure::{TaskError, TaskErrorKind};
-use crate::persistence::{Durable, format};
 use crate::system::{ActorSystem, SystemExt};
 use crate::wire::{KeyBytes, Wire};
 

@@ -11,8 +11,8 @@ use crate::actor::{AskFault, SendFault};
 use crate::base::limits::TASK_CHECK_INTERVAL;
 use crate::base::time;
 use crate::cluster::Cluster;
+use crate::persistence::records::task::{AttemptId, StoredTask};
 use crate::persistence::store::EntityId;
-use crate::persistence::task::{AttemptId, StoredTask};
 use crate::remote::Request;
 
 /// There can be many of these requests, so they stay off the control lane. Sharing one lane keeps a

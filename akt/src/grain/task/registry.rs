@@ -20,7 +20,7 @@ use crate::base::limits::TASK_RESULT_GRACE;
 use crate::base::time;
 use crate::dispatch::task::TaskHandle;
 use crate::grain::service::Service;
-use crate::persistence::task::NAME_PREFIX;
+use crate::persistence::records::task::NAME_PREFIX;
 use crate::system::{ActorSystem, Phase, PhaseSpec, ShutdownHook};
 use crate::wire::KindId;
 

@@ -18,8 +18,8 @@ use crate::base::limits::{
 use crate::base::time;
 use crate::persistence::data::dropped::Activations;
 use crate::persistence::journal::Journal;
+use crate::persistence::records::task::{Action, StoredTask, name_in};
 use crate::persistence::store::{EntityId, Record, RecordId, bounded, millis, unix_millis};
-use crate::persistence::task::{Action, StoredTask, name_in};
 
 /// Periodic scans take at most one part in this many of the time.
 const PAUSE_PER_DURATION: u32 = 200;

@@ -35,8 +35,8 @@ use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
 use crate::persistence::data::dropped::Activations;
 use crate::persistence::journal::Journal;
+use crate::persistence::records::task::StoredTask;
 use crate::persistence::store::unavailable;
-use crate::persistence::task::StoredTask;
 use crate::system::Recurring;
 
 /// The pause after a term or a request has failed.

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use super::attempt::Attempt;
 use super::protocol::Stage;
 use crate::base::time::{self, Instant};
-use crate::persistence::task::name_in;
+use crate::persistence::records::task::name_in;
 use crate::system::Recurring;
 
 const SILENCE: Duration = Duration::from_mins(5);

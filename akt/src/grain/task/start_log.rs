@@ -15,8 +15,8 @@ use super::limit::LimitKey;
 use super::protocol::{Entry, Job};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::format::TASK_STARTS_KIND;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::format::TASK_STARTS_KIND;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{
     EntityId, LogSync, Record, Store, Write, WriteOutcome, bounded, millis, unavailable,
 };

@@ -16,8 +16,8 @@ use crate::actor::refs::address::Address;
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{ActorPath, ActorRef, AskFault, InboundCall, SendFault, WireProtocol};
 use crate::base::limits::TRANSACTION_CALLS;
-use crate::persistence::digest::Digest;
-use crate::persistence::renamed_keys;
+use crate::persistence::keys::renamed_keys;
+use crate::persistence::records::digest::Digest;
 #[cfg(feature = "saga")]
 use crate::persistence::store::{EntityId, RecordId};
 use crate::remote::{QUALIFIED, cbor, decode_fault};
@@ -250,12 +250,13 @@ impl Begin {
         let GrainCall { kind, .. } = self.first;
         let call = self.call(Some(key));
         let mut stored = grains.ask_encoded(kind, &self.first.key, call).await?;
-        let response = crate::persistence::format::payload(&stored).and_then(Response::decode);
+        let response =
+            crate::persistence::records::format::payload(&stored).and_then(Response::decode);
         let mut response = response.map_err(AskFault::reply_not_sent)?;
         if let Some(record) = response.key_record.take() {
             key_record.get_or_init(|| record.into());
             let payload = response.encode().map_err(AskFault::reply_not_sent)?;
-            stored = crate::persistence::format::from_payload(&payload);
+            stored = crate::persistence::records::format::from_payload(&payload);
         }
         match response.outcome {
             Outcome::Aborted { fault, .. } => Ok(Err(decode_fault(fault))),

@@ -7,8 +7,8 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::actor::StoreError;
-use crate::persistence::digest::Digest;
-use crate::persistence::format::rejected;
+use crate::persistence::records::digest::Digest;
+use crate::persistence::records::format::rejected;
 use crate::persistence::store::{
     EntityId, IndexChange, IndexUpdate, KeyId, Record, RecordId, Snapshot, Write,
 };

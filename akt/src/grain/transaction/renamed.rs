@@ -6,7 +6,7 @@ use super::proto::GrainCall;
 use crate::actor::{AskFault, StoreError};
 use crate::persistence::entity::transaction::Part;
 use crate::persistence::journal::Journal;
-use crate::persistence::renamed_keys;
+use crate::persistence::keys::renamed_keys;
 use crate::persistence::store::EntityId;
 use crate::system::ActorSystem;
 use crate::wire::KindId;

@@ -11,8 +11,9 @@ use super::proto::{Outcome, Owner, Response};
 use crate::actor::{AskFault, ReplySink, StoreError};
 use crate::dispatch::task;
 use crate::persistence::encryption::Encryption;
+use crate::persistence::keys::renamed_keys;
+use crate::persistence::records::format;
 use crate::persistence::store::EntityId;
-use crate::persistence::{format, renamed_keys};
 use crate::system::ActorSystem;
 use crate::wire::{AlignedBuffer, EncodeError};
 

@@ -34,7 +34,7 @@ pub use self::check::{CheckReport, DamagedValue};
 pub use self::custom::{ExportReader, ExportScope, ExportWriter};
 pub use self::row::ExportRow;
 use self::tables::{Contents, Item, Row, Table, TableId};
-use super::format::ENCRYPTION_KIND;
+use super::records::format::ENCRYPTION_KIND;
 use super::store::{Value, unavailable};
 use super::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
@@ -338,10 +338,12 @@ impl Location {
             Self::File(path) => blocking(move || file::read(&path, &out)).await,
             #[cfg(feature = "sqlite")]
             Self::Sqlite(url) => {
-                blocking(move || super::store::sqlite::dump::read(&url, &out)).await
+                blocking(move || super::backends::sqlite::dump::read(&url, &out)).await
             }
             #[cfg(feature = "postgres")]
-            Self::Postgres(url) => Box::pin(super::store::postgres::dump::read(&url, &out)).await,
+            Self::Postgres(url) => {
+                Box::pin(super::backends::postgres::dump::read(&url, &out)).await
+            }
         }
     }
 
@@ -355,11 +357,14 @@ impl Location {
             Self::File(path) => blocking(move || file::write(&path, contents, items)).await,
             #[cfg(feature = "sqlite")]
             Self::Sqlite(url) => {
-                blocking(move || super::store::sqlite::dump::write(&url, contents, items)).await
+                blocking(move || super::backends::sqlite::dump::write(&url, contents, items)).await
             }
             #[cfg(feature = "postgres")]
             Self::Postgres(url) => {
-                Box::pin(super::store::postgres::dump::write(&url, contents, items)).await
+                Box::pin(super::backends::postgres::dump::write(
+                    &url, contents, items,
+                ))
+                .await
             }
         }
     }

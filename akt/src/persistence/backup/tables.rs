@@ -2,10 +2,10 @@
 
 use super::BackupError;
 use super::outputs::OutputTable;
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+use crate::persistence::backends::schema::{Installed, Schema};
 use crate::persistence::store::Value;
 use crate::persistence::store::manifest::Manifest;
-#[cfg(any(feature = "sqlite", feature = "postgres"))]
-use crate::persistence::store::schema::{Installed, Schema};
 
 /// A batch ends at this number of rows or bytes.
 const BATCH_ROWS: usize = 4096;

@@ -18,7 +18,8 @@ use super::raw::RawCollection;
 use super::values::decode_key;
 use crate::actor::StoredState;
 use crate::actor::durable::{ReadEvent, Reencode};
-use crate::persistence::{OrderedKey, format};
+use crate::persistence::OrderedKey;
+use crate::persistence::records::format;
 use crate::wire::{
     NamedError, NamedReader, Part, Schema, SchemaWriter, UnknownFields, Wire, WireType,
 };

@@ -15,10 +15,11 @@
 use bytes::Bytes;
 
 use super::raw::RawCollection;
-use crate::persistence::generations::PREFIX_BYTES;
+use crate::persistence::OrderedKey;
+use crate::persistence::jobs::generations::PREFIX_BYTES;
 use crate::persistence::ordered::layout;
+use crate::persistence::records::format;
 use crate::persistence::store::ENTRY_PREFIX;
-use crate::persistence::{OrderedKey, format};
 use crate::wire::inspect::{Composite, Field};
 use crate::wire::{EncodeError, FieldUsage, NamedError, NamedReader, NamedWriter, part_of};
 

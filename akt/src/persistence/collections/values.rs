@@ -8,8 +8,8 @@ use super::raw::{RawCollection, or_cancel};
 use super::scan::{Entry, KeyRange};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::OrderedKey;
-use crate::persistence::format;
 use crate::persistence::ordered::layout;
+use crate::persistence::records::format;
 use crate::wire::{EntryValue, UnknownFields, Wire};
 
 const ENTRY: &str = "collection entry";

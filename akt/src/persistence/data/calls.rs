@@ -14,10 +14,11 @@ use super::{DataError, DataStream, Page, StoredEntity, StoredKind, paged, read};
 use crate::base::limits::STORE_PAGE;
 use crate::base::panic::{catch, discard};
 use crate::persistence::FailedCall;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::{Repeat, StoredCall};
+use crate::persistence::records::task;
+use crate::persistence::records::task::StoredTask;
 use crate::persistence::store::{EntityId, Record, RecordId};
-use crate::persistence::stored_call::{Repeat, StoredCall};
-use crate::persistence::task::{self, StoredTask};
 use crate::wire::inspect::TEXT_BYTES;
 
 /// Identifies a reminder, durable send or failed call within its entity. Its text is 16 hexadecimal

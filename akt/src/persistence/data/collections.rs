@@ -5,7 +5,7 @@ use bytes::Bytes;
 use super::{DataError, StoredEntity};
 use crate::actor::StoredState;
 use crate::persistence::collections::{EntryTypes, KeyState, fields_of};
-use crate::persistence::generations::PREFIX_BYTES;
+use crate::persistence::jobs::generations::PREFIX_BYTES;
 use crate::persistence::store::Record;
 
 /// A durable map or log, as one version of the state describes it.

@@ -8,13 +8,16 @@ use super::expire::is_empty;
 use super::{DataError, DataStream, Page, StoredEntity, paged, read};
 use crate::actor::StoreError;
 use crate::base::limits::PURGE_RECORDS;
-use crate::persistence::format::{self, ERASED_EPOCH};
-use crate::persistence::key_record::{KeyRecord, Retention};
-use crate::persistence::record_kind::RecordKind;
-use crate::persistence::retired_key::RetiredKey;
+use crate::persistence::FailedCall;
+use crate::persistence::jobs::generations;
+use crate::persistence::keys::retired_key;
+use crate::persistence::keys::retired_key::RetiredKey;
+use crate::persistence::records::format::ERASED_EPOCH;
+use crate::persistence::records::key_record::{KeyRecord, Retention};
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::StoredCall;
+use crate::persistence::records::{format, undelivered};
 use crate::persistence::store::{ENTRY_PREFIX, EntityId, PageLimit, Record, RecordRange, Write};
-use crate::persistence::stored_call::StoredCall;
-use crate::persistence::{FailedCall, generations, retired_key, undelivered};
 
 /// The record that says until when the entity has retired keys. It keeps the row from being removed,
 /// because an activation without a row does not look for them.

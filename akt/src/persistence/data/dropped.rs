@@ -16,12 +16,13 @@ use crate::base::limits::{DROPPED_FIELDS_ATTEMPTS, DROPPED_FIELDS_PAUSE_FACTOR};
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::collections::{mark_if_in_use, prefixes_in};
-use crate::persistence::generations::deletion_task;
 use crate::persistence::index::maintains_optional;
+use crate::persistence::jobs::generations::deletion_task;
+use crate::persistence::records::format;
 use crate::persistence::store::{
     Activation, ENTRY_PREFIX, EntityId, IndexChange, Record, RecordRange, Snapshot, Write,
 };
-use crate::persistence::{StoreError, format, unchanged};
+use crate::persistence::{StoreError, unchanged};
 use crate::wire::{FieldUsage, NamedError, NamedReader, WireType};
 
 /// The activations of a kind, on any node.

@@ -21,10 +21,11 @@ use super::{DataError, StoredEntity, StoredKind, read};
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
 use crate::base::text::Sanitized;
 use crate::base::time;
-use crate::persistence::format::{self, ERASED_EPOCH, SWEEP_KIND as KIND};
-use crate::persistence::key_record::KeyRecord;
-use crate::persistence::polling::RowPoll;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::journal::polling::RowPoll;
+use crate::persistence::records::format;
+use crate::persistence::records::format::{ERASED_EPOCH, SWEEP_KIND as KIND};
+use crate::persistence::records::key_record::KeyRecord;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{
     EntityId, ListedEntity, Record, RecordId, Snapshot, Write, bounded, millis,
 };

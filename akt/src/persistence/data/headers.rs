@@ -9,8 +9,9 @@ use super::load::Replica;
 use super::{DataError, StoredEntity};
 use crate::actor::StoredSchema;
 use crate::persistence::collections::{is_header, prefixes_in};
+use crate::persistence::jobs::generations;
+use crate::persistence::records::format;
 use crate::persistence::store::{Activation, Write};
-use crate::persistence::{format, generations};
 use crate::wire::WireType;
 use crate::wire::inspect::{Composite, Field};
 

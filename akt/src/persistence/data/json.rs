@@ -8,10 +8,12 @@ use serde_json::Value;
 
 use super::collections::StoredCollection;
 use super::load::Replica;
-use super::{DataError, DataStream, Page, Problem, Repaired, StoredEntity, Version, paged, read};
-use super::{headers, redacted};
+use super::{
+    DataError, DataStream, Page, Problem, Repaired, StoredEntity, Version, headers, paged, read,
+    redacted,
+};
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::persistence::snapshot::first_replayable_event;
 use crate::persistence::store::{Activation, EntityId, Event, PageLimit};
 use crate::wire::inspect::has_redacted_field;

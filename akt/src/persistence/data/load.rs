@@ -12,8 +12,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::{DataError, Instance, Page, StoredEntity, StoredKind};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::{catch, discard};
-use crate::persistence::event_reader::EventReader;
-use crate::persistence::format;
+use crate::persistence::journal::event_reader::EventReader;
+use crate::persistence::records::format;
 use crate::persistence::snapshot::{Carried, Snapshots};
 use crate::persistence::store::{Activation, EntityId};
 

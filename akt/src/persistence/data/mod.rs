@@ -171,7 +171,7 @@ pub(crate) async fn usage(system: &ActorSystem) -> Result<Vec<KindUsage>, DataEr
     let usage = time::within(STORE_USAGE_TIMEOUT, store.usage()).await;
     let usage = usage.ok_or_else(|| unavailable("timed out counting the store's rows"))?;
     let mut kinds = usage.map_err(StoreError::unwritten)?;
-    kinds.retain(|usage| !super::format::is_internal_kind(&usage.kind));
+    kinds.retain(|usage| !super::records::format::is_internal_kind(&usage.kind));
     Ok(kinds)
 }
 

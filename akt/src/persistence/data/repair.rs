@@ -18,12 +18,12 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::PURGE_RECORDS;
 use crate::base::time;
 use crate::persistence::FailedCall;
-use crate::persistence::format;
 use crate::persistence::index::{has_claims, submit_claim};
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::StoredCall;
+use crate::persistence::records::task::StoredTask;
+use crate::persistence::records::{format, task};
 use crate::persistence::store::{Activation, Record, Snapshot, Write, WriteOutcome};
-use crate::persistence::stored_call::StoredCall;
-use crate::persistence::task::{self, StoredTask};
 use crate::persistence::task_failure::{Failure, Policy, TaskErrorKind};
 
 /// How often a change is prepared again because the entity was written in between.

@@ -1,7 +1,7 @@
 //! What an operator sees of a stored task.
 
+use crate::persistence::records::task::{StoredTask, name_in};
 use crate::persistence::store::Record;
-use crate::persistence::task::{StoredTask, name_in};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TaskState {

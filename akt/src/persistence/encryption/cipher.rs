@@ -17,7 +17,7 @@ use ring::digest::{SHA256, digest};
 use ring::hmac;
 use ring::rand::SystemRandom;
 
-use crate::persistence::format::ENCRYPTED;
+use crate::persistence::records::format::ENCRYPTED;
 use crate::persistence::store::{EntityId, KeyId, unavailable};
 use crate::persistence::{StoreError, StoreErrorKind};
 

@@ -7,11 +7,12 @@ use bytes::Bytes;
 use super::cipher::Place;
 use super::keyring::Keys;
 use super::store::{Encrypted, MISSING_KEY, Reader, generation_of, key_of, or_reason};
+use crate::persistence::StoreError;
+use crate::persistence::records::format;
 use crate::persistence::store::{
     DueBy, DuePage, EntityId, IndexedStore, Loaded, LogSync, PageLimit, Record, RecordId, Store,
     StoreFuture,
 };
-use crate::persistence::{StoreError, format};
 
 pub(super) fn decrypt_with(keys: &Keys, records: &mut [Record]) {
     for run in records.chunk_by_mut(|a, b| a.entity == b.entity) {

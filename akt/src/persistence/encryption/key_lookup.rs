@@ -12,7 +12,7 @@ use crate::base::join::try_join_all;
 use crate::base::limits::{STORE_PAGE, STORE_TIMEOUT};
 use crate::base::time;
 use crate::persistence::StoreError;
-use crate::persistence::format::is_internal_kind;
+use crate::persistence::records::format::is_internal_kind;
 use crate::persistence::store::{Activation, DueBy, EntityId, PageLimit, Write};
 
 /// How many entities without a key a commit reads at once.

@@ -8,7 +8,7 @@ use std::collections::{BTreeSet, HashMap};
 use super::cipher::{DataKey, KeyHeader};
 use super::{Encryption, StoredKey};
 use crate::base::limits::{ERASURES_MAX, STORE_BATCH};
-use crate::persistence::format::rejected;
+use crate::persistence::records::format::rejected;
 use crate::persistence::store::{EntityId, bounded, unavailable};
 use crate::persistence::{StoreError, StoreErrorKind};
 

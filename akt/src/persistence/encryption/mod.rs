@@ -29,11 +29,11 @@ pub use self::cipher::MasterKey;
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(super) use self::cipher::Place;
 pub use self::key_store::{KeyStore, MemoryKeyStore, StoredKey};
-use super::format::ENCRYPTION_KIND;
 #[cfg(feature = "postgres")]
-pub use super::store::postgres::keys::PostgresKeyStore;
+pub use super::backends::postgres::keys::PostgresKeyStore;
 #[cfg(feature = "sqlite")]
-pub use super::store::sqlite::keys::SqliteKeyStore;
+pub use super::backends::sqlite::keys::SqliteKeyStore;
+use super::records::format::ENCRYPTION_KIND;
 use super::store::{EntityId, KeyId};
 use super::{Store, StoreError};
 use crate::base::limits::KEY_CACHE;

@@ -9,7 +9,7 @@ use super::keyring::Keys;
 use super::store::Reader;
 use super::{Encryption, StoredKey};
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::format::KEYED_BY_KIND;
+use crate::persistence::records::format::KEYED_BY_KIND;
 use crate::persistence::store::{EntityId, bounded};
 use crate::persistence::{StoreError, StoreErrorKind};
 

@@ -12,11 +12,12 @@ use bytes::Bytes;
 
 use super::cipher::{Cipher, Nonces, Place, is_encrypted};
 use super::store::{Encrypted, Reader};
-use crate::persistence::format::{self, RETURN_ADDRESS_SUFFIX};
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::StoreError;
+use crate::persistence::records::format::RETURN_ADDRESS_SUFFIX;
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::{ReplyTo, StoredCall};
+use crate::persistence::records::{format, undelivered};
 use crate::persistence::store::{EntityId, Record, RecordId, Write, unix_millis};
-use crate::persistence::stored_call::{ReplyTo, StoredCall};
-use crate::persistence::{StoreError, undelivered};
 use crate::wire::inspect::Composite;
 
 /// The limit of [`Record::name`].

@@ -21,13 +21,16 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX};
 use crate::base::rng::Rng;
 use crate::base::time::{self, WallClock};
-use crate::persistence::format::{self, ENCRYPTION_KIND};
+use crate::persistence::jobs::generations;
+use crate::persistence::keys::retired_key;
+use crate::persistence::records::format;
+use crate::persistence::records::format::ENCRYPTION_KIND;
 use crate::persistence::store::{
     Activation, Claim, Claimed, EntityId, Event, LogSync, PageLimit, PollRead, PollResult,
     ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, StoreProfile, Write,
     WriteOutcome, unavailable, unix_millis,
 };
-use crate::persistence::{StoreError, StoreErrorKind, generations, listing, retired_key};
+use crate::persistence::{StoreError, StoreErrorKind, listing};
 use crate::wire::stable_id;
 
 /// The record that holds the generation of an entity's data, unless it is 0.
@@ -158,7 +161,7 @@ impl Encrypted {
         erased.retain(|record| cipher.is_erased(&record.data));
         let sends = erased
             .iter()
-            .filter(|record| crate::persistence::stored_call::is_lost_by_erasure(record))
+            .filter(|record| crate::persistence::records::stored_call::is_lost_by_erasure(record))
             .count();
         erased.append(&mut found.records);
         found.snapshot = Snapshot {
@@ -195,7 +198,7 @@ impl Encrypted {
         found.sequence += 1;
         let is_committed = self.inner.commit(vec![write]).await? == [WriteOutcome::Committed];
         if is_committed && sends > 0 {
-            crate::persistence::stored_call::report_erased_sends(&entity.kind, sends);
+            crate::persistence::records::stored_call::report_erased_sends(&entity.kind, sends);
         }
         Ok(is_committed)
     }

@@ -8,11 +8,12 @@ use crate::actor::meter::Measure;
 use crate::actor::{ActorPath, AnyRef, AskFault, StoreError, StoreErrorKind};
 use crate::base::limits::GRAIN_KEY_BYTES;
 use crate::base::time;
+use crate::persistence::DurableOptions;
 use crate::persistence::index::build_request;
+use crate::persistence::jobs::key_sweep;
 use crate::persistence::journal::Journal;
-use crate::persistence::restore::Confirmed;
+use crate::persistence::journal::restore::Confirmed;
 use crate::persistence::store::{EntityId, IndexId, Loaded, Write, unix_millis};
-use crate::persistence::{DurableOptions, key_sweep};
 use crate::system::ActorSystem;
 use crate::wire::MethodId;
 

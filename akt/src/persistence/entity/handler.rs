@@ -10,9 +10,9 @@ use super::proto::{Changes, task_record};
 use crate::actor::StoreError;
 use crate::base::limits::TASK_CHECK_INTERVAL;
 use crate::persistence::FailedCall;
+use crate::persistence::records::stored_call::{Repeat, StoredCall};
+use crate::persistence::records::task::{EarlyClaim, StoredTask, TaskEvent, record_name};
 use crate::persistence::store::{EntityId, Record, millis};
-use crate::persistence::stored_call::{Repeat, StoredCall};
-use crate::persistence::task::{EarlyClaim, StoredTask, TaskEvent, record_name};
 use crate::persistence::task_failure::Policy;
 
 /// A reminder that a handler sets.

@@ -33,7 +33,7 @@
 //!
 //! A step that writes nothing does not reach the store, so a stale activation can still serve reads.
 //! It checks the store when the node learns of a possible second owner, which is a *contest*.
-//! A strict one checks for each message while [another cluster](super::sharing) may host it.
+//! A strict one checks for each message while [another cluster](super::journal::sharing) may host it.
 
 mod admission;
 mod calls;

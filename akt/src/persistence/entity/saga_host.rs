@@ -10,12 +10,12 @@ use super::proto::Changes;
 use crate::actor::StoreError;
 use crate::actor::durable::output::Output;
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
-use crate::persistence::key_record::KeyRecord;
-use crate::persistence::key_scan::KeyPages;
-use crate::persistence::restore::CommittedRow;
+use crate::persistence::journal::restore::CommittedRow;
+use crate::persistence::keys::key_scan::KeyPages;
+use crate::persistence::records::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
+use crate::persistence::records::key_record::KeyRecord;
+use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::store::{Record, RecordId};
-use crate::persistence::stored_call::StoredCall;
 
 impl Entity {
     /// Inserts or replaces a record.

@@ -13,8 +13,8 @@ use super::actor_names::first_actor;
 use super::field_names::{Evidence, FieldNames, PossibleRename};
 use super::record::{begin_write, commit, stored_record};
 use crate::actor::{StoreError, StoredSchema};
-use crate::persistence::format;
 use crate::persistence::journal::Journal;
+use crate::persistence::records::format;
 use crate::system::ActorSystem;
 use crate::wire::Arguments;
 

@@ -13,9 +13,10 @@ use parking_lot::Mutex;
 
 use crate::actor::{ActorPath, StoreError, StoredSchema};
 use crate::base::limits::STORE_PAGE;
+use crate::persistence::identity;
 use crate::persistence::journal::Journal;
+use crate::persistence::records::format;
 use crate::persistence::store::{EntityId, InspectableStore, bounded};
-use crate::persistence::{format, identity};
 use crate::system::ActorSystem;
 use crate::wire::{inspect, is_same_type_name};
 

@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use crate::actor::StoreError;
 use crate::persistence::Store;
-use crate::persistence::format::{SCHEMA_KIND, rejected};
+use crate::persistence::records::format::{SCHEMA_KIND, rejected};
 use crate::persistence::store::{
     EntityId, LogSync, Snapshot, Write, WriteOutcome, bounded, unavailable,
 };

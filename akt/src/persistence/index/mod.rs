@@ -14,7 +14,7 @@ use tokio::sync::Notify;
 
 pub(super) use self::claims::{has_claims, submit_claim, submit_claims};
 pub(crate) use self::entry_checks::EntryChecks;
-use super::format::rejected;
+use super::records::format::rejected;
 use super::store::{
     INDEX_VALUE_BYTES, IndexChange, IndexId, IndexRow, IndexScan, IndexState, IndexUpdate,
     SecondaryIndexStore, ValueRange, bounded,

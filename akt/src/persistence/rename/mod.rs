@@ -14,8 +14,9 @@ use futures_util::future::BoxFuture;
 
 #[cfg(feature = "encryption")]
 use super::encryption::Encryption;
+use super::keys::renamed_keys;
 use super::store::{Statement, StoreFuture, Value};
-use super::{StoreError, StoreErrorKind, renamed_keys};
+use super::{StoreError, StoreErrorKind};
 
 /// An open transaction that excludes other writers.
 pub(super) trait Session: Sync {
@@ -121,11 +122,11 @@ impl KindRename {
         match url.split_once(':') {
             #[cfg(feature = "sqlite")]
             Some(("sqlite", location)) => {
-                Box::pin(super::store::sqlite::rename::run(location, self, ending)).await
+                Box::pin(super::backends::sqlite::rename::run(location, self, ending)).await
             }
             #[cfg(feature = "postgres")]
             Some(("postgres" | "postgresql", _)) => {
-                Box::pin(super::store::postgres::rename::run(url, self, ending)).await
+                Box::pin(super::backends::postgres::rename::run(url, self, ending)).await
             }
             Some(("mongodb" | "mongodb+srv", _)) => Err(refused(
                 "a kind cannot be renamed in MongoDB; export the store with the crate `akt-mongodb`, \

@@ -3,7 +3,7 @@
 use super::{KindRename, Session, bytes, number, refused, text};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::format::{HOSTS_KIND, KEYED_BY_KIND};
+use crate::persistence::records::format::{HOSTS_KIND, KEYED_BY_KIND};
 use crate::persistence::store::{EntityId, SLICES, Statement};
 
 /// Gives the events of the kind `$1` the positions after `$2`, by time. Clocks differ, so each event

@@ -9,7 +9,7 @@
 //! - A journal has the [`JOURNAL_FIELDS`].
 //! - Its field `separate_steps`, if present, counts the steps that are stored in records.
 
-use crate::persistence::format;
+use crate::persistence::records::format;
 use crate::wire::inspect::{Composite, scalar};
 
 /// Every release stores these fields. Together, they tell a journal from a grain's own data.

@@ -7,10 +7,10 @@ use super::{KindRename, Session, bytes, refused, text};
 use crate::actor::StoreError;
 #[cfg(feature = "encryption")]
 use crate::persistence::encryption::Place;
-use crate::persistence::format::ENCRYPTION_KIND;
-use crate::persistence::renamed_keys;
+use crate::persistence::keys::renamed_keys;
+use crate::persistence::records::format::ENCRYPTION_KIND;
+use crate::persistence::records::stored_call::{Callback, ReplyTo, Requester, StoredCall};
 use crate::persistence::store::{ENTRY_PREFIX, EntityId, Statement, Value};
-use crate::persistence::stored_call::{Callback, ReplyTo, Requester, StoredCall};
 use crate::wire::stable_id;
 
 /// How many values are read at once. A state can have several megabytes.

@@ -101,7 +101,7 @@ impl ListedEntity {
 
 /// Selects the fields of [`KindUsage`].
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
-pub(super) const SELECT_USAGE: &str = "
+pub(in crate::persistence) const SELECT_USAGE: &str = "
     SELECT kind, CAST(sum(entities) AS BIGINT), CAST(sum(events) AS BIGINT),
         CAST(sum(records) AS BIGINT), CAST(coalesce(sum(bytes), 0) AS BIGINT)
     FROM (
@@ -114,7 +114,7 @@ pub(super) const SELECT_USAGE: &str = "
 
 /// Selects the distinct kinds with one index lookup each. `DISTINCT` would visit every entity.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
-pub(super) const SELECT_KINDS: &str = "
+pub(in crate::persistence) const SELECT_KINDS: &str = "
     WITH RECURSIVE kinds (previous) AS (
         SELECT min(kind) FROM akt_entities
         UNION ALL SELECT (SELECT min(kind) FROM akt_entities WHERE kind > previous)
@@ -124,10 +124,10 @@ pub(super) const SELECT_KINDS: &str = "
 /// Selects the fields of [`ListedEntity`]. The parameters are [`FIRST_NAME`], the kind, the first key
 /// and the limit.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
-pub(super) const SELECT_LISTED: &str = "
+pub(in crate::persistence) const SELECT_LISTED: &str = "
     SELECT key, epoch, sequence, CAST(length(state) AS BIGINT), state_event, last_event, (
         SELECT TRUE FROM akt_records r WHERE r.kind = e.kind AND r.key = e.key AND name >= $1 LIMIT 1
     ) IS NOT NULL FROM akt_entities e WHERE kind = $2 AND key >= $3 ORDER BY key LIMIT $4";
 
 /// The first record name that does not start with a zero byte.
-pub(super) const FIRST_NAME: &[u8] = &[1];
+pub(in crate::persistence) const FIRST_NAME: &[u8] = &[1];

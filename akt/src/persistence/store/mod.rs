@@ -14,25 +14,18 @@ pub mod conformance;
 mod entries;
 mod failure;
 mod indexed;
-mod inspect;
+pub(super) mod inspect;
 pub(super) mod lock_wait;
 pub(crate) mod manifest;
-pub(super) mod memory;
 mod page;
 mod partial;
 mod poll;
-#[cfg(feature = "postgres")]
-pub(super) mod postgres;
 mod profile;
-mod projections;
+pub(super) mod projections;
 mod retry;
-#[cfg(any(feature = "sqlite", feature = "postgres"))]
-pub(super) mod schema;
-mod secondary;
+pub(super) mod secondary;
 mod sql;
 mod sql_text;
-#[cfg(feature = "sqlite")]
-pub(super) mod sqlite;
 mod times;
 
 use std::ops::RangeInclusive;
@@ -45,7 +38,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 pub use self::entries::{ENTRY_PREFIX, EntryStore, RangeRemoval, RecordPage, RecordRange};
 pub(crate) use self::failure::{bounded, unavailable};
 pub use self::indexed::{DueBy, IndexedStore, Loaded, RecordId};
-use self::inspect::FIRST_NAME;
+pub(super) use self::inspect::FIRST_NAME;
 pub use self::inspect::{InspectableStore, KindUsage, ListedEntity};
 pub(crate) use self::inspect::{SWEEP_KIND, epoch_floor};
 pub use self::page::{DuePage, PageLimit};
@@ -323,7 +316,7 @@ impl Write {
     pub(crate) fn transaction_key(&self) -> Option<RecordId> {
         let is_key = |record: &&Record| {
             record.entity == self.entity
-                && super::key_record::KeyRecord::is_of_transaction(&record.name)
+                && super::records::key_record::KeyRecord::is_of_transaction(&record.name)
         };
         self.put.iter().find(is_key).map(Record::id)
     }
@@ -431,6 +424,6 @@ pub struct Claimed {
 
 /// Converts a number to an SQL integer, saturating.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
-fn int(number: impl TryInto<i64>) -> i64 {
+pub(super) fn int(number: impl TryInto<i64>) -> i64 {
     number.try_into().unwrap_or(i64::MAX)
 }

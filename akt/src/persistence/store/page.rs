@@ -30,7 +30,7 @@ impl PageLimit {
     }
 
     /// Takes one page of `items`, and reads none beyond it.
-    pub(super) fn take<T>(
+    pub(in crate::persistence) fn take<T>(
         self,
         mut items: impl Iterator<Item = T>,
         size: impl Fn(&T) -> usize,
@@ -59,7 +59,11 @@ pub struct DuePage {
 
 impl DuePage {
     /// Groups the records that were read with `limit` into one page for each query.
-    pub(super) fn split(records: Vec<Record>, queries: &[DueBy], limit: PageLimit) -> Vec<Self> {
+    pub(in crate::persistence) fn split(
+        records: Vec<Record>,
+        queries: &[DueBy],
+        limit: PageLimit,
+    ) -> Vec<Self> {
         let mut found = BTreeMap::<_, Vec<_>>::new();
         for record in records {
             found.entry(record.entity.clone()).or_default().push(record);
@@ -86,7 +90,7 @@ impl DuePage {
         }
     }
 
-    pub(super) fn join(pages: Vec<Self>) -> Vec<Record> {
+    pub(in crate::persistence) fn join(pages: Vec<Self>) -> Vec<Record> {
         pages.into_iter().flat_map(|page| page.records).collect()
     }
 }

@@ -11,7 +11,7 @@ pub type Positions = [u64; SLICES as usize];
 pub const ERASURE_RECORD: &[u8] = b"\0generation";
 
 /// Why [`ProjectionStore::save_on_timeline`] has refused a write.
-pub(super) const TIMELINE_CHANGED: &str =
+pub(in crate::persistence) const TIMELINE_CHANGED: &str =
     "the store was restarted, restored or failed over while a handler ran";
 
 /// Selects a key and a [`History::from_code`] for each entity. The parameters are
@@ -19,7 +19,7 @@ pub(super) const TIMELINE_CHANGED: &str =
 ///
 /// Retention takes an entity's oldest events, so nothing is missing while its first event is intact.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
-pub(super) const SELECT_HISTORIES: &str = "
+pub(in crate::persistence) const SELECT_HISTORIES: &str = "
     SELECT key, CAST(CASE
         WHEN last_event = 0 OR (
             SELECT NOT is_expired FROM akt_events v
@@ -110,7 +110,7 @@ pub enum History {
 
 impl History {
     #[cfg(any(feature = "sqlite", feature = "postgres"))]
-    pub(super) fn from_code(code: u64) -> Self {
+    pub(in crate::persistence) fn from_code(code: u64) -> Self {
         match code {
             0 => Self::Complete,
             1 => Self::Expired,

@@ -125,7 +125,7 @@ pub enum IndexState {
 
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 impl IndexState {
-    pub(super) fn from_column(text: &str) -> Self {
+    pub(in crate::persistence) fn from_column(text: &str) -> Self {
         match text {
             "building" => Self::Building,
             "complete" => Self::Complete,
@@ -278,10 +278,10 @@ pub enum FillOutcome {
 
 /// A unique value that a write claims.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Claim<'a> {
-    pub(super) kind: &'a str,
-    pub(super) name: &'a str,
-    pub(super) value: &'a [u8],
+pub(in crate::persistence) struct Claim<'a> {
+    pub(in crate::persistence) kind: &'a str,
+    pub(in crate::persistence) name: &'a str,
+    pub(in crate::persistence) value: &'a [u8],
 }
 
 impl Write {
@@ -299,18 +299,18 @@ impl Write {
         (self.snapshot.is_some() || !self.events.is_empty()) && !self.deletes_state()
     }
 
-    pub(super) fn index_change(&self, name: &str) -> Option<&IndexChange> {
+    pub(in crate::persistence) fn index_change(&self, name: &str) -> Option<&IndexChange> {
         let update = self.indexes.iter().find(|update| &*update.name == name)?;
         Some(&update.change)
     }
 
-    pub(super) fn changed_indexes(&self) -> impl Iterator<Item = &IndexUpdate> {
+    pub(in crate::persistence) fn changed_indexes(&self) -> impl Iterator<Item = &IndexUpdate> {
         self.indexes
             .iter()
             .filter(|update| update.change != IndexChange::Keep)
     }
 
-    pub(super) fn unique_claims(&self) -> impl Iterator<Item = Claim<'_>> {
+    pub(in crate::persistence) fn unique_claims(&self) -> impl Iterator<Item = Claim<'_>> {
         self.indexes
             .iter()
             .filter_map(|update| match &update.change {
@@ -325,7 +325,7 @@ impl Write {
 }
 
 /// Returns whether a transaction gets all of its unique values. `holder` returns the key that has one.
-pub(super) fn may_claim<E>(
+pub(in crate::persistence) fn may_claim<E>(
     writes: &[Write],
     is_complete: impl Fn(Claim<'_>) -> Result<bool, E>,
     holder: impl Fn(Claim<'_>) -> Result<Option<Bytes>, E>,

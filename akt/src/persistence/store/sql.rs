@@ -20,7 +20,7 @@ impl Statement {
 
     /// Checks that there are as many values as the database found parameters.
     #[cfg(any(feature = "sqlite", feature = "postgres"))]
-    pub(super) fn check_count(&self, expected: usize) -> Result<(), String> {
+    pub(in crate::persistence) fn check_count(&self, expected: usize) -> Result<(), String> {
         match self.parameters.len() {
             given if given == expected => Ok(()),
             given => Err(format!("expected {expected} parameters, got {given}")),

@@ -4,7 +4,7 @@ use super::Runner;
 use crate::base::limits::PROJECTION_POLL_INTERVAL;
 use crate::base::time;
 use crate::persistence::journal::Journal;
-use crate::persistence::polling::TICK;
+use crate::persistence::journal::polling::TICK;
 use crate::persistence::store::{PollRead, PollResult};
 use crate::projection::record::{Mode, Record};
 

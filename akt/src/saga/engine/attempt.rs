@@ -11,8 +11,8 @@ use crate::base::limits::{
     REMINDER_RETRY, SAGA_FOREIGN_CALL_TIME, SAGA_FOREIGN_KEY_TIME, SAGA_JOURNAL_BYTES, SAGA_STEPS,
 };
 use crate::base::time;
+use crate::persistence::records::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::persistence::store::{EntityId, RecordId, millis};
-use crate::persistence::stored_call::{ReplyTo, Requester, StoredCall};
 use crate::saga::child::Request;
 use crate::saga::journal::{Entry, Journal, KeyedAttempt, ParallelCall, Pending, Wait};
 use crate::saga::keyed::{Caller, KeyedAction, TimeLimits};

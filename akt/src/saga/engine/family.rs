@@ -3,9 +3,9 @@
 use bytes::Bytes;
 
 use super::Engine;
-use crate::persistence::format;
+use crate::persistence::records::format;
+use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::store::EntityId;
-use crate::persistence::stored_call::StoredCall;
 use crate::saga::child::{Parent, ParentId, Request, SagaId};
 use crate::saga::journal::{Ending, Journal, Pending, State, Wait};
 use crate::saga::step::{AttemptError, Outcome};

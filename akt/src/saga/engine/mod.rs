@@ -40,8 +40,8 @@ use crate::base::backoff::Backoff;
 use crate::base::limits::SAGA_EARLY_SIGNAL_TTL;
 use crate::base::rng::Rng;
 use crate::persistence::entity::Entity;
+use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::store::{EntityId, RecordId, millis};
-use crate::persistence::stored_call::StoredCall;
 use crate::system::ActorSystem;
 
 /// The longest reason for a suspension, in bytes.

@@ -15,8 +15,8 @@ use bytes::Bytes;
 use super::list::{self, ATTEMPTS, BACKOFF, HostRecord};
 use crate::actor::StoreError;
 use crate::base::time;
-use crate::persistence::format;
 use crate::persistence::journal::Journal;
+use crate::persistence::records::format;
 use crate::persistence::store::{
     Activation, PollRead, PollResult, Snapshot, Store, Write, WriteOutcome,
 };

@@ -11,9 +11,9 @@ use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::persistence::data::StoredKind;
-use crate::persistence::format::HOSTS_KIND;
 use crate::persistence::journal::Journal;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::format::HOSTS_KIND;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{
     Activation, EntityId, LogSync, PollRead, PollResult, Record, RecordId, Store, WriteOutcome,
     unavailable,

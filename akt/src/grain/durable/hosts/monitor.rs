@@ -15,7 +15,7 @@ use crate::base::limits::STORE_RETRY;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::journal::Journal;
-use crate::persistence::poll_timer::{PollTimer, SKIP_LIMIT};
+use crate::persistence::journal::poll_timer::{PollTimer, SKIP_LIMIT};
 use crate::persistence::store::{Record, Store, bounded};
 use crate::wire::KindId;
 

@@ -399,7 +399,7 @@ pub(crate) async fn refuse_first_encryption(
 ) -> Result<(), StoreError> {
     use crate::actor::StoreErrorKind;
     use crate::persistence::encryption::Encryption;
-    use crate::persistence::format::ENCRYPTION_KIND;
+    use crate::persistence::records::format::ENCRYPTION_KIND;
     use crate::persistence::{StoreSource, listing};
 
     if system.extension::<Encryption>().is_none() {

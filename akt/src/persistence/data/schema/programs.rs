@@ -11,9 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 
 use crate::actor::StoreError;
+use crate::persistence::Store;
 use crate::persistence::identity::record::{begin_write, commit, stored_record};
+use crate::persistence::records::format;
 use crate::persistence::store::Write;
-use crate::persistence::{Store, format};
 use crate::wire::Arguments;
 
 static FIELDS: Arguments = Arguments::new(&["groups", "retired", "homes"]);

@@ -10,8 +10,8 @@ use super::migration::Migration;
 use super::removal::DeclaredFields;
 use crate::actor::StoreError;
 use crate::persistence::data::StoredKind;
-use crate::persistence::format;
 use crate::persistence::identity::field_names::{Evidence, FieldNames, PossibleRename};
+use crate::persistence::records::format;
 use crate::wire::{Arguments, KeyLabel, WireType, key_conflict, stable_id};
 
 /// How many schemas a record remembers. An older one is checked like a new one.

@@ -10,11 +10,11 @@ use crate::actor::durable::ticket::uncertain;
 use crate::actor::meter::Measure;
 use crate::actor::{AskFault, InboundCall, ReplySink, StoreError, StoreErrorKind};
 use crate::base::text::Sanitized;
-use crate::persistence::digest::Digest;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key, used_by_another_caller};
-use crate::persistence::format::{SAGA_KEY_PREFIX, rejected};
-use crate::persistence::key_scope::KeyScope;
+use crate::persistence::keys::key_scope::KeyScope;
+use crate::persistence::records::digest::Digest;
+use crate::persistence::records::format::{SAGA_KEY_PREFIX, rejected};
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 /// Runs `call` unless its key was handled. If there is a digest of the `request`, it is compared in place of

@@ -18,10 +18,10 @@ use crate::actor::call::origin::Origin;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::output::{ClaimOutcome, Output, Verdict};
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, Ticket};
-use crate::persistence::http_key;
-use crate::persistence::key_scope::KeyScope;
-use crate::persistence::stored_call::StoredCall;
-use crate::persistence::task::Report;
+use crate::persistence::keys::http_key;
+use crate::persistence::keys::key_scope::KeyScope;
+use crate::persistence::records::stored_call::StoredCall;
+use crate::persistence::records::task::Report;
 
 /// Returns the idempotency key of `call`, as a key of its caller.
 fn key_of(entity: &Entity, call: &InboundCall) -> Option<Key> {

@@ -18,9 +18,11 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{CLOCK_SKEW_MILLIS, Changes, ReplyUse, next_tick};
-use crate::persistence::format;
+use crate::persistence::records::format;
+use crate::persistence::records::stored_call::{
+    CallFailure, ReplyTo, Requester, Response, StoredCall,
+};
 use crate::persistence::store::Record;
-use crate::persistence::stored_call::{CallFailure, ReplyTo, Requester, Response, StoredCall};
 use crate::wire::{AlignedBuffer, EncodeError, MethodId};
 
 /// A grain is far behind if a stored call has waited for this long, and [`BACKLOG`] more follow it.
@@ -69,8 +71,8 @@ pub(super) fn admit_due(
     drop(core);
     // The call was sent before this entity was erased.
     if record.data.is_empty() {
-        if crate::persistence::stored_call::is_lost_by_erasure(&record) {
-            crate::persistence::stored_call::report_erased_sends(&entity.id.kind, 1);
+        if crate::persistence::records::stored_call::is_lost_by_erasure(&record) {
+            crate::persistence::records::stored_call::report_erased_sends(&entity.id.kind, 1);
         }
         return;
     }
@@ -89,7 +91,7 @@ fn open_due(
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) -> Result<Option<Record>, String> {
     let mut call = StoredCall::decode(&record.data)?;
-    if call.method == crate::persistence::task::METHOD {
+    if call.method == crate::persistence::records::task::METHOD {
         return check_task(entity, record, &call).map(Some);
     }
     warn_if_far_behind(entity, record, &call);

@@ -19,9 +19,9 @@ use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
 use crate::persistence::entity::proto::{Core, Reported, result_record, task_record};
+use crate::persistence::records::stored_call::StoredCall;
+use crate::persistence::records::task::{Report, StoredTask, TaskEvent, name_in};
 use crate::persistence::store::{Record, millis};
-use crate::persistence::stored_call::StoredCall;
-use crate::persistence::task::{Report, StoredTask, TaskEvent, name_in};
 use crate::persistence::task_failure::{Failure, Policy, TaskErrorKind};
 use crate::wire::{AlignedBuffer, EncodeError};
 

@@ -12,11 +12,12 @@ use crate::base::time;
 use crate::persistence::backfill::{self, LatestEvent};
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Changes, EventNumber, Keys, Sequence};
-use crate::persistence::event_reader::EventReader;
+use crate::persistence::jobs::key_sweep;
+use crate::persistence::journal::event_reader::EventReader;
+use crate::persistence::journal::restore::Confirmed;
 use crate::persistence::journal::{Connection, superseded};
-use crate::persistence::restore::Confirmed;
+use crate::persistence::records::format;
 use crate::persistence::store::{Activation, KeyId, Record, Store, Write, bounded, unavailable};
-use crate::persistence::{format, key_sweep};
 
 pub(super) fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))

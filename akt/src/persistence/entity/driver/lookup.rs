@@ -10,11 +10,11 @@ use crate::actor::{AskFault, StoreError};
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key, Known, Lookup};
-use crate::persistence::key_record::KeyRecord;
-use crate::persistence::key_scan::key_count;
-use crate::persistence::retired_key;
+use crate::persistence::keys::key_scan::key_count;
+use crate::persistence::keys::retired_key;
+use crate::persistence::records::key_record::KeyRecord;
+use crate::persistence::records::task::StoredTask;
 use crate::persistence::store::{EntityId, RecordId};
-use crate::persistence::task::StoredTask;
 
 pub(crate) fn start_lookup(entity: &Entity) {
     let lookup = entity.core().begin_lookup();

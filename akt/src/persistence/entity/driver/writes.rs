@@ -8,8 +8,8 @@ use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
 use crate::persistence::entity::proto::{Epoch, Submission, write_size};
 use crate::persistence::index::{has_claims, submit_claim};
+use crate::persistence::journal::restore::Confirmed;
 use crate::persistence::journal::superseded;
-use crate::persistence::restore::Confirmed;
 use crate::persistence::store::{Activation, EntityId, LogSync, Write, WriteOutcome, unavailable};
 
 /// How often one write takes the epoch back. Each previous owner can raise it only once.

@@ -17,9 +17,9 @@ use crate::persistence::collections::{
     CollectionField, KeyState, StepEntries, fields_of, is_header, mark_if_in_use, prefixes_in,
 };
 use crate::persistence::entity::proto::{Changes, Draft, Encoded};
-use crate::persistence::format;
-use crate::persistence::format::rejected;
-use crate::persistence::generations::deletion_task;
+use crate::persistence::jobs::generations::deletion_task;
+use crate::persistence::records::format;
+use crate::persistence::records::format::rejected;
 use crate::persistence::store::{Record, Snapshot};
 use crate::wire::inspect::{Composite, Field};
 

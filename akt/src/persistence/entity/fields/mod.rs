@@ -17,8 +17,8 @@ use crate::actor::durable::Access;
 use crate::actor::meter::Measure;
 use crate::actor::{StoreError, StoredState};
 use crate::base::text::Sanitized;
-use crate::persistence::format;
-use crate::persistence::format::rejected;
+use crate::persistence::records::format;
+use crate::persistence::records::format::rejected;
 use crate::persistence::snapshot::{Carried, Snapshots};
 use crate::persistence::store::Snapshot;
 

@@ -6,8 +6,8 @@ use super::FieldCodec;
 use crate::actor::durable::Undone;
 use crate::actor::{StoreError, StoredState};
 use crate::persistence::entity::proto::ChangedBy;
-use crate::persistence::format;
-use crate::persistence::format::{StateCopy, rejected};
+use crate::persistence::records::format;
+use crate::persistence::records::format::{StateCopy, rejected};
 use crate::persistence::snapshot::Carried;
 
 /// The entity before a step changed its fields.

@@ -8,7 +8,7 @@ use super::numbers::EventNumber;
 use super::pipeline::Submission;
 use super::reminders::{KeepsTick, has_ended};
 use crate::actor::durable::StepNumber;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{IndexChange, Record, RecordId, Snapshot, Write};
 
 /// Counted per event or record, so that the size limit also bounds their number.

@@ -18,9 +18,9 @@ use crate::actor::call::kind::DueToken;
 use crate::base::limits::{
     DURABLE_PENDING_BYTES, STORE_BACKLOG_PAGE, STORE_PAGE, STORE_PAGE_BYTES,
 };
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::store::{DuePage, PageLimit, Record};
-use crate::persistence::stored_call::StoredCall;
 
 /// What remains of an inbox that has no records and no wakeup.
 #[derive(Default, Clone, Copy, Hash)]

@@ -14,9 +14,9 @@ use crate::actor::StoreError;
 use crate::actor::durable::StepNumber;
 use crate::actor::durable::methods::{Handler, MethodTable};
 use crate::base::limits::IDEMPOTENCY_HASHES;
-use crate::persistence::format::TRANSACTION_METHOD;
-use crate::persistence::key_record::KeyRecord;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::format::TRANSACTION_METHOD;
+use crate::persistence::records::key_record::KeyRecord;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::wire::MethodId;
 
 /// The first byte of an entity's summary.
@@ -37,7 +37,7 @@ pub(crate) struct Keys {
     wanted: Vec<Key>,
     is_looking_up: bool,
     handlers: Vec<Arc<Handler>>,
-    /// The entity may have been deleted, and so may have [retired](crate::persistence::retired_key) keys.
+    /// The entity may have been deleted, and so may have [retired](crate::persistence::keys::retired_key) keys.
     may_have_retired: bool,
 }
 

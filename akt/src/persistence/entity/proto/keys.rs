@@ -17,14 +17,15 @@ use crate::actor::{InboundCall, StoreError, StoreErrorKind};
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME,
 };
-use crate::persistence::digest::Digest;
-use crate::persistence::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
-use crate::persistence::key_record::{KeyRecord, Retention};
-use crate::persistence::key_scope::{KeyScope, Owner};
+use crate::persistence::jobs::expiry;
+use crate::persistence::keys::http_key;
+use crate::persistence::keys::key_scope::{KeyScope, Owner};
+use crate::persistence::records::digest::Digest;
+use crate::persistence::records::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
+use crate::persistence::records::key_record::{KeyRecord, Retention};
 #[cfg(feature = "saga")]
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, Record, millis, unavailable};
-use crate::persistence::{expiry, http_key};
 
 /// An idempotency key of one handler.
 #[derive(Clone)]

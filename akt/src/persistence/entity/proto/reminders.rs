@@ -19,9 +19,9 @@ use super::pipeline::Submission;
 use super::step::StepOrigin;
 use crate::actor::StoreError;
 use crate::base::catch_up::next_tick_millis;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::{Repeat, StoredCall};
 use crate::persistence::store::{Record, Write};
-use crate::persistence::stored_call::{Repeat, StoredCall};
 
 /// How far the clock of the node that found a reminder due may be ahead of this node's.
 pub(crate) const CLOCK_SKEW_MILLIS: u64 = 1000;

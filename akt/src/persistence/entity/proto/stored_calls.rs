@@ -13,12 +13,13 @@ use crate::actor::call::kind::DueToken;
 use crate::actor::durable::StepNumber;
 use crate::actor::{InboundCall, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES};
-use crate::persistence::record_kind::RecordKind;
-use crate::persistence::store::{EntityId, Record};
-use crate::persistence::stored_call::{
+use crate::persistence::FailedCall;
+use crate::persistence::jobs::expiry;
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::{
     CallFailure, Callback, ReplyTo, Requester, Response, StoredCall,
 };
-use crate::persistence::{FailedCall, expiry};
+use crate::persistence::store::{EntityId, Record};
 use crate::wire::stable_id;
 
 /// The stored call that a step handles.

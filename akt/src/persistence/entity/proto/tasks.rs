@@ -21,10 +21,10 @@ use super::{Context, Core};
 use crate::actor::call::kind::DueToken;
 use crate::actor::{AskFault, InboundCall, StoreError};
 use crate::base::limits::TASK_CHECK_INTERVAL;
-use crate::persistence::format::is_same_value;
+use crate::persistence::records::format::is_same_value;
+use crate::persistence::records::stored_call::StoredCall;
+use crate::persistence::records::task::{Action, Report, StoredTask};
 use crate::persistence::store::{Record, millis};
-use crate::persistence::stored_call::StoredCall;
-use crate::persistence::task::{Action, Report, StoredTask};
 use crate::persistence::task_failure::Failure;
 
 /// What an activation knows of its tasks, by the names of their records.

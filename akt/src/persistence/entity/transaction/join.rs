@@ -12,7 +12,7 @@ use crate::persistence::entity::Entity;
 use crate::persistence::entity::calls::keyed::repeat_transaction;
 use crate::persistence::entity::calls::reply_with;
 use crate::persistence::entity::proto::Key;
-use crate::persistence::format::rejected;
+use crate::persistence::records::format::rejected;
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
 /// The call that began a part.

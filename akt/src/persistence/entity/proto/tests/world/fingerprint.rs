@@ -16,7 +16,7 @@ use crate::persistence::entity::fields::undo::Undo;
 use crate::persistence::entity::proto::Key;
 use crate::persistence::entity::proto::tasks::Tasks;
 use crate::persistence::entity::transaction::join::PartCall;
-use crate::persistence::key_record::KeyRecord;
+use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::store::{IndexChange, IndexUpdate, KeyId, Record, Snapshot, Write};
 
 impl World {

@@ -25,11 +25,11 @@ use crate::persistence::entity::fields::undo::Undo;
 use crate::persistence::entity::proto::*;
 use crate::persistence::entity::transaction::Request;
 use crate::persistence::entity::transaction::join::PartCall;
-use crate::persistence::format::StateCopy;
-use crate::persistence::key_record::KeyRecord;
-use crate::persistence::record_kind::RecordKind;
+use crate::persistence::records::format::StateCopy;
+use crate::persistence::records::key_record::KeyRecord;
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::store::{Activation, EntityId, IndexChange, Record, Snapshot, Write};
-use crate::persistence::stored_call::StoredCall;
 use crate::wire::MethodId;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -404,7 +404,7 @@ impl World {
                     response: Arc::default(),
                 };
                 core.join(Box::new(PartCall { request, key: None }));
-                let reply = crate::persistence::format::encode(&Ok::<u8, u8>(0)).unwrap();
+                let reply = crate::persistence::records::format::encode(&Ok::<u8, u8>(0)).unwrap();
                 core.reply_in_transaction(core.current(), Ok(reply.slice(1..)));
             }
             _ => {}

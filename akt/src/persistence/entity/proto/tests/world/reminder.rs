@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 
+use crate::persistence::records::stored_call::{Repeat, StoredCall};
 use crate::persistence::store::{EntityId, Record};
-use crate::persistence::stored_call::{Repeat, StoredCall};
 use crate::wire::{Arguments, MethodId};
 
 /// The clock stands still at this time.

@@ -1,0 +1,39 @@
+//! What only an HTTP request's idempotency key has: a second spelling, and a hash of the request.
+//!
+//! The HTTP keys `k1` and `"k1"` are the same, but akt 0.1.2 stored the second with its quotes. So a
+//! quoted key stays as it is, and has the unquoted one as its alias. An entity looks up both, and stores
+//! the alias.
+
+use bytes::Bytes;
+
+use crate::actor::call::kind::CallKey;
+use crate::actor::durable::methods::Canonical;
+use crate::persistence::records::digest::Digest;
+use crate::persistence::records::format::note;
+
+/// Starts the idempotency keys of HTTP requests.
+pub(crate) const HTTP_KEY_PREFIX: &str = "akt.http/";
+
+fn is_of_request(key: &CallKey) -> bool {
+    key.text.starts_with(HTTP_KEY_PREFIX.as_bytes())
+}
+
+/// Returns the digest of [`CallKey::request_hash`], if the key has one. Its schema is no handler's, so it
+/// never conflicts with a digest of arguments, which a node with other settings may have stored.
+pub(in crate::persistence) fn request_digest(key: &CallKey) -> Option<Digest> {
+    if !is_of_request(key) {
+        return None;
+    }
+    let canonical = Canonical {
+        unordered: note(key.request_hash.as_ref()?),
+        ordered: None,
+    };
+    Some(Digest::new(0, &canonical))
+}
+
+pub(in crate::persistence) fn alias(key: &CallKey) -> Option<Bytes> {
+    if !is_of_request(key) {
+        return None;
+    }
+    key.alias.clone()
+}
