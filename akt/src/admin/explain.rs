@@ -6,11 +6,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::admin::error::{ApiError, ApiResult};
-use crate::admin::peers;
 use crate::admin::query::Query;
 use crate::admin::state::State;
-use crate::admin::tree;
-use crate::grain::inspect::Located;
+use crate::admin::{peers, tree};
+use crate::grain::status::inspect::Located;
 use crate::remote::NodeId;
 
 /// One member's view of a grain.

@@ -17,7 +17,7 @@ use crate::base::limits;
 use crate::base::panic::contain;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
-use crate::grain::failures;
+use crate::grain::directory::failures;
 use crate::system::ActorSystem;
 
 /// How long a request waits for a scan.

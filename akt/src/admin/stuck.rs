@@ -9,7 +9,7 @@ use crate::admin::peers;
 use crate::admin::query::Query;
 use crate::admin::state::State;
 use crate::grain::Grains;
-use crate::grain::stuck::{Finding, Trouble};
+use crate::grain::status::stuck::{Finding, Trouble};
 
 fn findings(state: &State) -> Vec<Finding> {
     state.grains.get().map(Grains::findings).unwrap_or_default()

@@ -12,14 +12,15 @@ use crate::actor::{ActorPath, Ctx, TypedRef, WireNameTaken, WireProtocol};
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, shard_of, strict_kind};
 use crate::grain::client::{Home, Links};
-use crate::grain::eviction::{self, MemoryThreshold};
-use crate::grain::explain::Explanation;
+use crate::grain::directory::eviction;
+use crate::grain::directory::eviction::MemoryThreshold;
 use crate::grain::handoff::{Grouping, Hosting};
 use crate::grain::kind::{GrainKind, Registration};
 use crate::grain::named::ActorKinds;
+use crate::grain::routing::target::GrainTarget;
 use crate::grain::service::Service;
 use crate::grain::spec::{Grain, GrainSpec, kind_of, path_of_key};
-use crate::grain::target::GrainTarget;
+use crate::grain::status::explain::Explanation;
 use crate::remote::{ActorKind, Remote, Spawnable, hash_of};
 use crate::schema::{AddToLock, Contracts, SchemaLock};
 use crate::system::{ActorSystem, SystemExt};
@@ -423,7 +424,7 @@ impl GrainsBuilder {
         let start = super::durable::hosts::StartCheck::begin(self.system());
         self.monitor_hosts();
         start.finish(self.system()).await?;
-        super::index::build_before_start(self.system(), &self.kinds).await
+        super::durable::index::build_before_start(self.system(), &self.kinds).await
     }
 
     #[cfg(feature = "persistence")]

@@ -42,82 +42,54 @@
 //!   [`SendFault::GrainNotStarted`](crate::actor::SendFault::GrainNotStarted), waiting tells become
 //!   dead letters, and the next call tries again.
 
-mod activation;
-mod activity;
-mod admission;
-mod backlog;
 pub(crate) mod client;
-mod delivery;
+pub(crate) mod directory;
 #[cfg(feature = "persistence")]
 pub(crate) mod durable;
-mod entry;
-mod eviction;
-mod explain;
-#[cfg(feature = "admin")]
-pub(crate) mod failures;
 mod handle;
 mod handoff;
-mod host;
-mod inbound;
-#[cfg(feature = "persistence")]
-pub mod index;
-#[cfg(feature = "admin")]
-pub(crate) mod inspect;
-mod keep_alive;
-mod key_hash;
 mod kind;
-pub(crate) mod listing;
 pub mod live;
 mod measures;
 mod migrated_types;
 pub(crate) mod named;
-mod pace;
 mod proto;
-mod protocol;
-mod readiness;
-mod reference;
-mod refusal;
-mod route;
-mod route_cache;
-mod router;
+mod routing;
 mod schedule;
 mod service;
-mod shedding;
-mod slot;
 mod spec;
-pub(crate) mod stuck;
+pub(crate) mod status;
 mod subscription;
-mod target;
-#[cfg(feature = "persistence")]
-mod task;
-#[cfg(feature = "persistence")]
-pub(crate) mod transaction;
-mod vtable;
 
-pub use activity::IsActiveError;
-pub(crate) use activity::is_active;
-#[cfg(feature = "persistence")]
-pub use durable::{DroppedField, ReminderSetup, StoredGrains};
-pub use eviction::MemoryThreshold;
-pub use explain::Explanation;
-pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
-pub use kind::GrainKind;
-pub(crate) use kind::Registration;
-pub use listing::{ListEntry, ListPage};
-pub use named::{ClusterSpawn, Placement, RelocationEvent};
-pub use readiness::NotReady;
-#[doc(hidden)]
-pub use reference::GrainReference;
+pub use directory::eviction::MemoryThreshold;
 #[cfg(feature = "http")]
-pub(crate) use refusal::EarlyRefusal;
-pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
-pub use spec::{Grain, GrainSpec, GrainState, Keyed};
-#[cfg(all(feature = "admin", feature = "persistence"))]
-pub(crate) use task::silent_tasks;
+pub(crate) use directory::refusal::EarlyRefusal;
 #[cfg(feature = "persistence")]
-pub use task::{
+#[doc(inline)]
+pub use durable::index;
+#[cfg(all(feature = "admin", feature = "persistence"))]
+pub(crate) use durable::task::silent_tasks;
+#[cfg(feature = "persistence")]
+pub use durable::task::{
     AttemptFailure, Finished, Task, TaskCall, TaskContext, TaskError, TaskErrorKind, TaskLimit,
     TaskResult,
 };
 #[cfg(feature = "persistence")]
-pub use transaction::{CallError, Calls, Transaction, TransactionError, TransactionFuture};
+pub use durable::transaction::{
+    CallError, Calls, Transaction, TransactionError, TransactionFuture,
+};
+#[cfg(feature = "persistence")]
+pub use durable::{DroppedField, ReminderSetup, StoredGrains};
+pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
+pub use kind::GrainKind;
+pub(crate) use kind::Registration;
+pub use named::{ClusterSpawn, Placement, RelocationEvent};
+#[doc(hidden)]
+pub use routing::reference::GrainReference;
+pub use schedule::{ClusterSchedule, ClusterScheduleInfo};
+pub use spec::{Grain, GrainSpec, GrainState, Keyed};
+pub use status::activity::IsActiveError;
+pub(crate) use status::activity::is_active;
+pub use status::explain::Explanation;
+pub use status::listing::{ListEntry, ListPage};
+pub use status::readiness::NotReady;

@@ -16,16 +16,18 @@ use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
 use crate::grain::client::Destination;
-use crate::grain::entry::Entry;
-use crate::grain::eviction::{self, Evictor};
+use crate::grain::directory::entry::Entry;
+use crate::grain::directory::eviction::Evictor;
+use crate::grain::directory::host::Host;
+use crate::grain::directory::vtable::KindVTable;
+use crate::grain::directory::{eviction, keep_alive};
 use crate::grain::handoff::{Coordinator, Hosting};
-use crate::grain::host::Host;
 use crate::grain::kind::Registration;
 use crate::grain::named::{ActorKinds, Directory};
-use crate::grain::router::{Router, reject_unknown_kind};
-use crate::grain::stuck::{self, Finding};
-use crate::grain::vtable::KindVTable;
-use crate::grain::{handoff, keep_alive, named};
+use crate::grain::routing::router::{Router, reject_unknown_kind};
+use crate::grain::status::stuck;
+use crate::grain::status::stuck::Finding;
+use crate::grain::{handoff, named};
 use crate::remote::{COMMAND, InboundGrain, LocalGrain, NAMED, NodeId, Remote, requested_stop};
 use crate::system::{ActorSystem, Phase, Queue};
 use crate::wire::KindId;
@@ -41,11 +43,11 @@ pub(super) struct Service {
     pub(super) firing: watch::Sender<()>,
     pub(super) hosts: BTreeMap<KindId, Arc<Host>>,
     #[cfg(feature = "persistence")]
-    pub(super) indexes: Vec<Arc<super::index::HostedIndex>>,
+    pub(super) indexes: Vec<Arc<super::durable::index::HostedIndex>>,
     /// The memory in use, in percent of the eviction threshold.
     #[cfg(feature = "metrics")]
     pub(super) memory_pressure: Arc<std::sync::atomic::AtomicU32>,
-    /// The grains that kept their callers waiting at the last [scan](super::stuck).
+    /// The grains that kept their callers waiting at the last [scan](super::status::stuck).
     pub(super) findings: Mutex<Vec<Finding>>,
     /// Hosts of the kinds that this node only calls. They hold calls and never activate.
     called: DashMap<TypeId, Arc<Host>>,
@@ -85,7 +87,7 @@ pub(super) fn host_of(system: &ActorSystem, vtable: &'static KindVTable) -> Opti
 fn storage_markers(
     system: &ActorSystem,
     kinds: &[Arc<Registration>],
-    indexes: &[Arc<super::index::HostedIndex>],
+    indexes: &[Arc<super::durable::index::HostedIndex>],
 ) -> Vec<KindId> {
     let types = kinds.iter().filter_map(|kind| (kind.stored_types)(kind));
     let dropped = types.filter_map(|types| super::durable::upgrade::marker(&*types));
@@ -93,7 +95,7 @@ fn storage_markers(
         .iter()
         .map(|index| index.marker)
         .chain(dropped)
-        .chain(super::task::markers(system))
+        .chain(super::durable::task::markers(system))
         .collect()
 }
 
@@ -120,7 +122,7 @@ impl Service {
     ) -> Arc<Self> {
         let system = cluster.system();
         #[cfg(feature = "persistence")]
-        let indexes = super::index::HostedIndex::all(system, &kinds);
+        let indexes = super::durable::index::HostedIndex::all(system, &kinds);
         #[cfg(feature = "persistence")]
         let hosting = Hosting {
             storage_markers: storage_markers(system, &kinds, &indexes),
@@ -164,7 +166,7 @@ impl Service {
         #[cfg(feature = "persistence")]
         tasks.extend(durable);
         #[cfg(feature = "persistence")]
-        tasks.extend(super::index::start(&service));
+        tasks.extend(super::durable::index::start(&service));
         tasks.extend(service.start_control_tasks());
         tasks.push(task::spawn_on(
             runtime,
@@ -234,8 +236,8 @@ impl Service {
     fn serve_peers(self: &Arc<Self>, remote: &Remote) {
         super::live::serve(remote);
         keep_alive::serve(remote, Arc::downgrade(self));
-        super::listing::serve(remote, Arc::downgrade(self));
-        super::activity::serve(remote, Arc::downgrade(self));
+        super::status::listing::serve(remote, Arc::downgrade(self));
+        super::status::activity::serve(remote, Arc::downgrade(self));
         #[cfg(feature = "persistence")]
         super::live::refresh::serve(remote, Arc::downgrade(self));
         remote.set_grain_handler(Arc::new(Inbound {
@@ -252,7 +254,7 @@ impl Service {
         cluster.before_leave(Box::pin(async move {
             if let Some(service) = draining.upgrade() {
                 #[cfg(feature = "persistence")]
-                super::task::drain(&service).await;
+                super::durable::task::drain(&service).await;
                 handoff::drain(&service).await;
             }
         }));

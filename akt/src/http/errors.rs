@@ -12,7 +12,7 @@ use crate::actor::{
 };
 use crate::base::text::Sanitized;
 use crate::cluster::{NoQuorum, TooFewMembers};
-use crate::grain::index::{IndexError, ParseCursorError};
+use crate::grain::durable::index::{IndexError, ParseCursorError};
 use crate::grain::{IsActiveError, NotReady, TransactionError};
 use crate::pattern::batch::BatchError;
 use crate::pattern::breaker::BreakerError;

@@ -9,11 +9,10 @@ use futures_core::future::BoxFuture;
 
 use crate::actor::{GrainProtocol, RemoteFacet};
 use crate::grain::client::Members;
+use crate::grain::status::listing;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
-use crate::grain::{
-    ClusterSpawn, Grain, GrainExt, IsActiveError, ListPage, Placement, is_active, listing,
-};
+use crate::grain::{ClusterSpawn, Grain, GrainExt, IsActiveError, ListPage, Placement, is_active};
 use crate::node::builder::ShutdownOnDrop;
 use crate::node::error::{NodeError, invalid};
 use crate::remote::{

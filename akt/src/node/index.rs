@@ -2,7 +2,7 @@
 
 use super::{Client, Node};
 use crate::grain::Grain;
-use crate::grain::index::IndexReader;
+use crate::grain::durable::index::IndexReader;
 use crate::persistence::Index;
 
 impl Node {

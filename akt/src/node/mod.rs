@@ -42,10 +42,11 @@ pub use error::NodeError;
 
 use crate::actor::{GrainProtocol, RemoteFacet};
 use crate::cluster::Cluster;
+use crate::grain::status::listing;
 #[cfg(feature = "persistence")]
 use crate::grain::{Calls, Transaction};
 use crate::grain::{
-    ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains, IsActiveError, ListPage, listing,
+    ClusterSchedule, ClusterSpawn, Grain, GrainExt, Grains, IsActiveError, ListPage,
 };
 use crate::remote::{LookupError, OperationError, Remote, Spawnable};
 use crate::system::{ActorSystem, ShutdownReport};

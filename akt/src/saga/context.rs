@@ -21,7 +21,7 @@ use super::step::{Action, EncodedCall, Step};
 use super::{Saga, SagaError, SagaSignal, StepError, StepFailure, StepPolicy, payload, shortened};
 use crate::actor::{Call, WireProtocol};
 use crate::base::limits::{SAGA_PARALLEL_BYTES, SAGA_PARALLEL_CALLS, SAGA_PROGRESS_BYTES};
-use crate::grain::transaction::EncodedTransaction;
+use crate::grain::durable::transaction::EncodedTransaction;
 use crate::grain::{Calls, Grain, GrainExt, TransactionError};
 use crate::persistence::records::format;
 use crate::persistence::store::millis;

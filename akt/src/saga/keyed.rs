@@ -19,7 +19,7 @@ use crate::actor::{AskFault, InboundCall, SendFault};
 use crate::base::backoff::Backoff;
 use crate::base::time::{self, Instant};
 use crate::grain::Grains;
-use crate::grain::transaction::Begin;
+use crate::grain::durable::transaction::Begin;
 use crate::persistence::entity::Entity;
 use crate::persistence::journal::Journal;
 use crate::persistence::records::stored_call::StoredCall;

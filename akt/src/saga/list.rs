@@ -19,7 +19,7 @@ use crate::base::limits::SAGA_BULK_TIMEOUT;
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::Grains;
-use crate::grain::index::Target;
+use crate::grain::durable::index::Target;
 use crate::persistence::data::{DataError, DataStream, Page, StoredEntity, StoredKind, paged};
 use crate::persistence::records::format;
 use crate::persistence::store::EntityId;

@@ -22,7 +22,7 @@ use crate::actor::{
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::Grains;
-use crate::grain::transaction::Begin;
+use crate::grain::durable::transaction::Begin;
 use crate::persistence::records::format;
 use crate::persistence::records::stored_call::{CallFailure, StoredCall};
 use crate::persistence::store::EntityId;

@@ -55,7 +55,7 @@ impl TestKit {
     pub fn index<G: Grain, V>(
         &self,
         index: crate::persistence::Index<G, V>,
-    ) -> crate::grain::index::IndexReader<G::Key, V> {
+    ) -> crate::grain::durable::index::IndexReader<G::Key, V> {
         self.system().index(index)
     }
 

@@ -7,7 +7,7 @@ use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::rows::{Column, Format, Rows};
 use crate::admin::state::State;
 use crate::base::{limits, time};
-use crate::grain::index::{IndexProblem, IndexReport, IndexStatus};
+use crate::grain::durable::index::{IndexProblem, IndexReport, IndexStatus};
 
 pub(super) const INDEXES: Table = Table {
     name: "indexes",

@@ -21,7 +21,7 @@ use crate::base::{limits, time};
 use crate::cluster::Hosts;
 use crate::dispatch::task;
 use crate::dispatch::task::TaskHandle;
-use crate::grain::router::reject_unknown_kind;
+use crate::grain::routing::router::reject_unknown_kind;
 use crate::remote::{NodeId, OperationError, Remote, Request, Reroute, Target, dns};
 use crate::system::Phase;
 use crate::wire::KindId;

@@ -14,7 +14,7 @@ use crate::actor::{
     ActorPath, ActorRef, InboundCall, RefTarget, SendFault, StopKind, Unsent, Waiting, WireName,
     WireProtocol,
 };
-use crate::grain::vtable::{AnyKey, Callee, KeyOf};
+use crate::grain::directory::vtable::{AnyKey, Callee, KeyOf};
 use crate::remote::{
     InboundGrain, Locator, NAMED, NodeId, QUALIFIED, Reroute, Target, hash_of, qualify, stop_call,
 };

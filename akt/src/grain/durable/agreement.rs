@@ -136,7 +136,7 @@ pub(super) async fn monitor(service: Arc<Service>, durable: Arc<DurableService>)
     if let Err(error) = super::schema::checked(&service).await {
         return stop_hosting(&service, &durable, error).await;
     }
-    if let Err(error) = crate::grain::index::created(&service).await {
+    if let Err(error) = crate::grain::durable::index::created(&service).await {
         return stop_hosting(&service, &durable, error).await;
     }
     let mut check = Check {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use crate::actor::refs::address::Address;
 use crate::actor::{Actor, Call, Ctx, StoreError, WireProtocol};
 use crate::grain::Grain;
-use crate::grain::task::is_reserved;
+use crate::grain::durable::task::is_reserved;
 use crate::persistence::entity::{Entity, NewReminder};
 use crate::persistence::records::format::{check_name, rejected};
 use crate::persistence::records::record_kind::RecordKind;

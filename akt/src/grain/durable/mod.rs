@@ -11,12 +11,15 @@ mod erase;
 mod failed;
 mod health;
 pub(crate) mod hosts;
+pub mod index;
 mod rehomed;
 mod renamed;
 mod scanner;
 mod schema;
 mod store_clock;
 mod stored;
+pub(super) mod task;
+pub(crate) mod transaction;
 pub(crate) mod upgrade;
 mod wakeups;
 
@@ -36,18 +39,18 @@ use self::scanner::NextScan;
 pub use self::stored::StoredGrains;
 pub(super) use self::stored::Types;
 pub use self::upgrade::DroppedField;
+use super::directory::host::Host;
+use super::durable::task::Runner;
+use super::durable::transaction::Transactions;
 use super::handoff::NO_HOST;
-use super::host::Host;
 use super::proto::{Request, Response};
 use super::service::Service;
-use super::task::Runner;
-use super::transaction::Transactions;
 use crate::actor::call::kind::CallKind;
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StoreError};
 use crate::base::join::join_all;
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
 use crate::base::time;
-use crate::dispatch::task::{self, JoinHandle};
+use crate::dispatch::task::{JoinHandle, spawn, spawn_on, yield_now};
 use crate::persistence::data::{KindTypes, StoredKind};
 use crate::persistence::entity::transaction::{Part, Resolution};
 use crate::persistence::jobs::key_sweep::KeySweep;
@@ -116,17 +119,17 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     let mut tasks = Vec::new();
     if has_durable_kinds {
         let monitor = clock::monitor(cluster.clone(), durable.is_clock_checked.clone());
-        tasks.push(task::spawn_on(system.runtime(), monitor));
+        tasks.push(spawn_on(system.runtime(), monitor));
     }
     if let (Some(remote), Some(announcer)) = (cluster.remote(), &durable.announcer) {
-        tasks.push(task::spawn_on(system.runtime(), probe));
+        tasks.push(spawn_on(system.runtime(), probe));
         announce::serve(remote, &Journal::of(system));
         let notices = Arc::clone(announcer).run(cluster.clone(), remote.clone());
-        tasks.push(task::spawn_on(system.runtime(), notices));
+        tasks.push(spawn_on(system.runtime(), notices));
     }
     if has_durable_kinds {
         let watch = health::watch_for_restores(system.clone());
-        tasks.push(task::spawn_on(system.runtime(), watch));
+        tasks.push(spawn_on(system.runtime(), watch));
     }
     if durable.kinds.is_empty() {
         return tasks;
@@ -134,7 +137,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     log_dropped_fields(service);
     for job in maintenance(service) {
         let durable = Arc::clone(&durable);
-        tasks.push(task::spawn_on(system.runtime(), async move {
+        tasks.push(spawn_on(system.runtime(), async move {
             if durable.verified().await.is_ok() {
                 job.await;
             }
@@ -142,25 +145,25 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     }
     tasks.extend(Runner::of(Arc::clone(service)).start());
     let schemas = schema::record(Arc::clone(service), Arc::clone(&durable));
-    tasks.push(task::spawn_on(system.runtime(), schemas));
+    tasks.push(spawn_on(system.runtime(), schemas));
     let renames = renamed::check(Arc::clone(service));
-    tasks.push(task::spawn_on(system.runtime(), renames));
+    tasks.push(spawn_on(system.runtime(), renames));
     if let Some(links) = &service.coordinator().hosting.links {
         let homes = rehomed::check(Arc::clone(service), Arc::clone(links));
-        tasks.push(task::spawn_on(system.runtime(), homes));
+        tasks.push(spawn_on(system.runtime(), homes));
     }
     system.insert_extension(Arc::clone(&durable));
     Journal::of(system).start_expiry(system);
     tasks.extend([
-        task::spawn_on(
+        spawn_on(
             system.runtime(),
             health::check_contested(Arc::clone(service)),
         ),
-        task::spawn_on(
+        spawn_on(
             system.runtime(),
             agreement::monitor(Arc::clone(service), Arc::clone(&durable)),
         ),
-        task::spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
+        spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
     ]);
     tasks
 }
@@ -277,8 +280,8 @@ impl DurableGrains for DurableService {
             let is_first = waking.insert(entity.clone()) && waking.len() == 1;
             drop(waking);
             if is_first {
-                task::spawn(async move {
-                    task::yield_now().await;
+                spawn(async move {
+                    yield_now().await;
                     let entities = std::mem::take(&mut *self.waking.lock());
                     for entity in entities {
                         wake(&service, &entity.kind, &entity.key, None);
@@ -329,10 +332,7 @@ impl DurableGrains for DurableService {
     fn unsealing(&self, caller: Box<dyn ReplySink>) -> Box<dyn ReplySink> {
         #[cfg(feature = "encryption")]
         if let Some(service) = self.service.upgrade() {
-            return super::transaction::sealed::unsealing(
-                service.coordinator().cluster.system(),
-                caller,
-            );
+            return transaction::sealed::unsealing(service.coordinator().cluster.system(), caller);
         }
         caller
     }
@@ -341,7 +341,7 @@ impl DurableGrains for DurableService {
     fn outlasts_erasure(&self, response: &[u8]) -> bool {
         #[cfg(feature = "encryption")]
         if let Some(service) = self.service.upgrade() {
-            return super::transaction::sealed::outlasts_erasure(
+            return transaction::sealed::outlasts_erasure(
                 service.coordinator().cluster.system(),
                 response,
             );
@@ -354,7 +354,8 @@ impl DurableGrains for DurableService {
             let Some(service) = self.service.upgrade() else {
                 return Ok(());
             };
-            let ended = super::keep_alive::end(service, KindId::of(&entity.kind), &entity.key);
+            let ended =
+                super::directory::keep_alive::end(service, KindId::of(&entity.kind), &entity.key);
             ended.await.map_err(|error| {
                 unavailable(format!(
                     "the grain is kept alive, and turning that off failed: {error}"

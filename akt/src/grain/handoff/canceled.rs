@@ -9,7 +9,7 @@ use super::{Coordinator, View, pipes};
 use crate::actor::StopKind;
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
-use crate::grain::entry::Entry;
+use crate::grain::directory::entry::Entry;
 
 /// Limits the drains of those `entries` that are moving, although this node owns them in `view`.
 pub(super) fn limit_drains(

@@ -13,7 +13,7 @@ use crate::actor::{SendFault, WireName};
 use crate::base::time;
 use crate::cluster::control::Sessions;
 use crate::cluster::{Cluster, Member, Placements, group_marker, slice_marker, weight_marker};
-use crate::grain::entry::Entry;
+use crate::grain::directory::entry::Entry;
 use crate::grain::handoff::Fence;
 use crate::grain::handoff::resolve::Resolving;
 use crate::grain::proto::{Layout, MigratedKind, Request, Response, Roster, Status};

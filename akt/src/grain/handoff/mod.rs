@@ -14,7 +14,7 @@
 //!
 //! # Why a grain is not active twice
 //!
-//! On one node, the grain's [slot](super::slot) starts an activation only after the previous one has
+//! On one node, the grain's [slot](super::directory::slot) starts an activation only after the previous one has
 //! ended. Between nodes, every activation passes [`Coordinator::admit`]. It requires that this node
 //! owns the grain in its current view, and one of the following:
 //!

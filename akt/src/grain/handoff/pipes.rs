@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::coordinator::Hosting;
 use crate::base::time::{self, Instant};
-use crate::grain::entry::Entry;
+use crate::grain::directory::entry::Entry;
 
 const INTERVAL: Duration = Duration::from_millis(50);
 

@@ -7,7 +7,7 @@ use crate::base::join::join_all;
 use crate::base::{limits, time};
 use crate::cluster::control::{Shard, ShardLock};
 use crate::dispatch::task;
-use crate::grain::entry::Entry;
+use crate::grain::directory::entry::Entry;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View};
 use crate::grain::proto::{Request, Response};

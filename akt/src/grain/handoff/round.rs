@@ -13,7 +13,7 @@ use crate::base::backoff::Backoff;
 use crate::base::join::join_all;
 use crate::base::time;
 use crate::dispatch::task::{self, TaskHandle};
-use crate::grain::entry::Entry;
+use crate::grain::directory::entry::Entry;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View};
 use crate::grain::proto::{Request, Response, Roster, Status};

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::base::time;
+use crate::grain::directory::host::Host;
 use crate::grain::handoff::ViewEpoch;
-use crate::grain::host::Host;
 use crate::grain::proto::Status;
 use crate::grain::service::Service;
 

@@ -14,7 +14,7 @@ use crate::actor::{ActorRef, AskFault, InboundCall, Protocol, ReplySink, SendFau
 use crate::base::time;
 use crate::dispatch::Home;
 use crate::grain::client::{Gateway, Members};
-use crate::grain::route::no_service;
+use crate::grain::routing::route::no_service;
 use crate::grain::service::Service;
 use crate::remote::{NodeId, Remote};
 use crate::system::ActorSystem;

@@ -22,7 +22,7 @@ use self::routing::Route;
 use crate::actor::AnyRef;
 use crate::base::{limits, time};
 use crate::grain::handoff::Coordinator;
-use crate::grain::router::Router;
+use crate::grain::routing::router::Router;
 use crate::remote::{NAMED, NodeId, hash_of};
 use crate::system::Phase;
 use crate::wire::KindId;

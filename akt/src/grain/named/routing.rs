@@ -14,7 +14,7 @@ use crate::base::{limits, time};
 use crate::cluster::control::state::Op;
 use crate::dispatch::task;
 use crate::grain::handoff::View;
-use crate::grain::router::refuse_call;
+use crate::grain::routing::router::refuse_call;
 use crate::remote::{LOCATE, NAMED, NodeId, requested_stop};
 
 /// The age at which a route that is in use is checked in the background.

@@ -21,7 +21,7 @@ use crate::actor::{
 };
 use crate::base::time;
 use crate::grain::handle::Grains;
-use crate::grain::route::warn_of_local_only;
+use crate::grain::routing::route::warn_of_local_only;
 use crate::remote::{LOCATE, Locator, NAMED, OperationError, Target, hash_of, stop_call};
 use crate::wire::inspect::{Composite, describe};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, MethodId};

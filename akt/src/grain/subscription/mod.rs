@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::SetOnce;
 
 use crate::actor::StopReason;
-use crate::grain::host::Host;
+use crate::grain::directory::host::Host;
 use crate::wire::KeyBytes;
 
 /// The grains of one kind that have subscribed on this node.

@@ -1,0 +1,333 @@
+//! Grains that stay active without being called.
+//!
+//! The control log records each as a schedule that is never due. Every host keeps a copy of the list,
+//! and activates the grains on it that it owns. So once a host has the list, it needs no quorum to
+//! replace a lost node.
+//!
+//! A purge, an erasure or an expiry takes the grain off the list. A host could not decide that from the
+//! store, where a purged grain looks like one that has no state to store.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use parking_lot::RwLock;
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_128_with_seed;
+
+use crate::actor::{Actor, Ctx};
+use crate::base::identity::Identity;
+use crate::base::time;
+use crate::cluster::control::state::{Job, Op, Timing};
+use crate::grain::directory::host::Host;
+use crate::grain::directory::pace::Pace;
+use crate::grain::handle::Grains;
+use crate::grain::schedule::{NEVER, commit, invalid};
+use crate::grain::service::Service;
+use crate::grain::spec::{Grain, kind_of};
+use crate::remote::{OperationError, Remote, Request};
+use crate::system::SystemExt;
+use crate::wire::{KeyBytes, KindId, MethodId};
+
+/// Marks a schedule as the record of a grain that is kept alive. It is part of the stored format.
+pub(in crate::grain) const METHOD: MethodId = MethodId::of("akt.keep_alive");
+
+/// How often a host reads the list, and looks for grains on it that have stopped.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// The time in which a host that can reach the leader reads a change to the list.
+const PROPAGATION: Duration = INTERVAL.saturating_mul(2);
+
+/// A host's copy of the encoded keys of one kind that are kept alive.
+#[derive(Default)]
+pub(in crate::grain) struct KeptKeys(RwLock<Keys>);
+
+#[derive(Default)]
+struct Keys {
+    listed: BTreeSet<Bytes>,
+    /// What this node has set since the last read began. It takes precedence.
+    recent: BTreeMap<Bytes, bool>,
+}
+
+impl Keys {
+    /// Returns `true` if there were recent changes.
+    fn merge_recent(&mut self) -> bool {
+        let has_changed = !self.recent.is_empty();
+        for (key, is_kept) in std::mem::take(&mut self.recent) {
+            if is_kept {
+                self.listed.insert(key);
+            } else {
+                self.listed.remove(&key);
+            }
+        }
+        has_changed
+    }
+}
+
+impl KeptKeys {
+    pub(in crate::grain) fn contains(&self, key: &[u8]) -> bool {
+        let keys = self.0.read();
+        let recent = keys.recent.get(key).copied();
+        recent.unwrap_or_else(|| keys.listed.contains(key))
+    }
+}
+
+impl Grains {
+    /// Sets whether a grain stays active without being called. See [`Ctx::keep_alive`].
+    ///
+    /// # Errors
+    /// Fails if there is no quorum, the control log is full, the key is too long, or this node hosts
+    /// the kind without [`allow_keep_alive`](crate::grain::GrainKind::allow_keep_alive).
+    pub async fn keep_alive<G: Grain>(
+        &self,
+        key: &G::Key,
+        is_kept: bool,
+    ) -> Result<(), OperationError> {
+        let key = KeyBytes::of(key).map_err(invalid)?;
+        set(
+            Arc::clone(&self.service),
+            kind_of::<G>().kind_id(),
+            key,
+            is_kept,
+        )
+        .await
+    }
+}
+
+impl<A: Actor> Ctx<A> {
+    /// Sets whether this grain stays active without being called.
+    ///
+    /// Such a grain is not passivated or evicted. It is activated again after it stops or moves,
+    /// after its node is lost, and after the cluster restarts with its data directories. The setting
+    /// is written to the control log at once, and is not part of a durable grain's transaction. A purge,
+    /// an erasure or an expiry turns it off.
+    ///
+    /// # Errors
+    /// Fails if there is no quorum, the control log is full, or the kind was registered without
+    /// [`allow_keep_alive`](crate::grain::GrainKind::allow_keep_alive).
+    pub fn keep_alive(&self, is_kept: bool) -> BoxFuture<'static, Result<(), OperationError>>
+    where
+        A: Grain,
+    {
+        let key = self.identity::<<A as Grain>::Key>().map(KeyBytes::of);
+        let (Some(service), Some(Ok(key))) = (Service::of(&self.system()), key) else {
+            let error = invalid("only a grain that a node has activated can be kept alive");
+            return Box::pin(std::future::ready(Err(error)));
+        };
+        set(service, kind_of::<A>().kind_id(), key, is_kept)
+    }
+}
+
+/// The names under which the control log may record a grain.
+struct Names {
+    /// The usual name, unless another grain whose key has the same hash holds it.
+    shared: Option<String>,
+    own: String,
+}
+
+async fn names(service: &Service, kind: KindId, key: &[u8]) -> Result<Names, OperationError> {
+    let shared = format!("akt.keep_alive/{:032x}", xxh3_128_with_seed(key, kind.0));
+    let own = format!("{shared}/{}", Identity::of(&[&kind.0.to_be_bytes(), key]));
+    let holder = service.coordinator().cluster.control().job(&shared).await?;
+    let is_usable = holder.is_none_or(|job| job.kind == kind && job.key == key);
+    Ok(Names {
+        shared: is_usable.then_some(shared),
+        own,
+    })
+}
+
+fn set(
+    service: Arc<Service>,
+    kind: KindId,
+    key: KeyBytes,
+    is_kept: bool,
+) -> BoxFuture<'static, Result<(), OperationError>> {
+    Box::pin(async move {
+        let host = service.any_host(kind);
+        if is_kept && host.as_ref().is_some_and(|host| host.kept().is_none()) {
+            return Err(invalid(
+                "the kind cannot be kept alive; register it with `allow_keep_alive`",
+            ));
+        }
+        let key = Bytes::copy_from_slice(key.as_slice());
+        let names = names(&service, kind, &key).await?;
+        if is_kept {
+            let job = Job {
+                kind,
+                key: key.clone(),
+                method: METHOD.0,
+                body: Bytes::new(),
+                timing: Timing::Every { millis: NEVER },
+            };
+            let name = names.shared.unwrap_or(names.own);
+            let next = NEVER;
+            commit(&service, Op::Schedule { name, job, next }).await?;
+        } else {
+            for name in names.shared.into_iter().chain([names.own]) {
+                commit(&service, Op::Unschedule(name)).await?;
+            }
+        }
+        // The copy is changed at once, because the grain may stop or be idle before the next read.
+        change_copy(&service, kind, key.clone(), is_kept);
+        if !is_kept {
+            notify_owner(&service, Unlisted { kind, key }).await;
+        }
+        Ok(())
+    })
+}
+
+fn change_copy(service: &Service, kind: KindId, key: Bytes, is_kept: bool) {
+    if let Some(kept) = service.hosts.get(&kind).and_then(|host| host.kept()) {
+        kept.0.write().recent.insert(key, is_kept);
+    }
+}
+
+/// Tells a grain's owner that the grain was taken off the list.
+#[derive(Serialize, Deserialize)]
+struct Unlisted {
+    kind: KindId,
+    key: Bytes,
+}
+
+impl Request for Unlisted {
+    const NAME: &'static str = "akt.keep_alive.unlisted";
+    type Response = ();
+}
+
+pub(in crate::grain) fn serve(remote: &Remote, service: Weak<Service>) {
+    remote.handle(move |_, request: Unlisted| {
+        if let Some(service) = service.upgrade() {
+            change_copy(&service, request.kind, request.key, false);
+        }
+        std::future::ready(())
+    });
+}
+
+/// Waits until the owner no longer activates the grain, which the caller may be about to delete.
+async fn notify_owner(service: &Service, request: Unlisted) {
+    let coordinator = service.coordinator();
+    let owner = coordinator.view().layout.owner(request.kind, &request.key);
+    if let Some(owner) = owner.filter(|owner| *owner != coordinator.me)
+        && let Some(remote) = coordinator.cluster.remote()
+    {
+        let confirmed = async {
+            // An owner that does not get the request learns of the change from its next read.
+            if remote.request(owner.addr, &request).await.is_err() {
+                std::future::pending::<()>().await;
+            }
+        };
+        time::within(PROPAGATION, confirmed).await;
+    }
+}
+
+/// Takes a grain off the list if it is on it. Any other grain needs no quorum.
+#[cfg(feature = "persistence")]
+pub(in crate::grain) async fn end(
+    service: Arc<Service>,
+    kind: KindId,
+    key: &[u8],
+) -> Result<(), OperationError> {
+    let is_in_copy = match service.hosts.get(&kind).map(|host| host.kept()) {
+        Some(None) => return Ok(()),
+        Some(Some(kept)) => kept.contains(key),
+        None => false,
+    };
+    // The copy may be behind, and a node that does not host the kind has none.
+    let listed = if is_in_copy {
+        Some(Ok(true))
+    } else {
+        time::within(PROPAGATION, is_listed(&service, kind, key)).await
+    };
+    let Some(Ok(is_kept)) = listed else {
+        tracing::warn!(
+            ?kind,
+            "deleting a grain without a quorum; if it is kept alive, delete it again later"
+        );
+        return Ok(());
+    };
+    if is_kept {
+        set(service, kind, KeyBytes::unchecked(key), false).await?;
+    }
+    Ok(())
+}
+
+#[cfg(feature = "persistence")]
+async fn is_listed(service: &Service, kind: KindId, key: &[u8]) -> Result<bool, OperationError> {
+    let control = service.coordinator().cluster.control();
+    // A query would found a log in a cluster that needs none.
+    if !control.knows_leader() {
+        return Ok(false);
+    }
+    let names = names(service, kind, key).await?;
+    for name in names.shared.into_iter().chain([names.own]) {
+        if control.job(&name).await?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Keeps the hosts' copies of the list up to date.
+pub(in crate::grain) async fn read_list(service: Arc<Service>) {
+    let control = service.coordinator().cluster.control();
+    let copies = || {
+        let hosts = service.hosts.iter();
+        hosts.filter_map(|(kind, host)| Some((*kind, &host.kept()?.0)))
+    };
+    let mut known = None;
+    loop {
+        // The read includes the changes so far. Those that are made during it stay in `recent`.
+        for (_, copy) in copies() {
+            if copy.write().merge_recent() {
+                known = None;
+            }
+        }
+        if let Some(targets) = control.targets(METHOD.0, known).await
+            && let Some(grains) = targets.grains
+        {
+            known = Some(targets.digest);
+            for (kind, copy) in copies() {
+                let own = grains.iter().filter(|(of, _)| *of == kind);
+                copy.write().listed = own.map(|(_, key)| key.clone()).collect();
+            }
+        }
+        time::sleep(INTERVAL).await;
+    }
+}
+
+/// Activates the listed grains that this node owns and that are not active.
+pub(in crate::grain) async fn reactivate(service: Arc<Service>) {
+    let coordinator = service.coordinator();
+    let mut pace = Pace::new(coordinator.hosting.reactivation_rate);
+    loop {
+        let epoch = coordinator.view().epoch;
+        for host in service.hosts.values() {
+            let Some(kept) = host.kept() else { continue };
+            let keys: Vec<_> = kept.0.read().listed.iter().cloned().collect();
+            for key in keys {
+                tokio::task::consume_budget().await;
+                if kept.contains(&key) && is_missing(host, &key) {
+                    Arc::clone(host).start(&key);
+                    pace.wait().await;
+                }
+            }
+        }
+        time::within(INTERVAL, coordinator.changed(epoch)).await;
+    }
+}
+
+fn is_missing(host: &Host, key: &[u8]) -> bool {
+    let router = &host.router;
+    let coordinator = &router.coordinator;
+    let kind = host.kind_id();
+    let is_foreign =
+        || (router.links()).is_some_and(|links| links.foreign_home(kind, key).is_some());
+    router.owner(kind, key) == Some(coordinator.me)
+        && host.entry(key).is_none()
+        && coordinator.view().is_joined
+        && !coordinator.cluster.is_leaving()
+        && !router.system().is_shutting_down()
+        && !is_foreign()
+}

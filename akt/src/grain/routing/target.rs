@@ -1,0 +1,117 @@
+//! The target of a grain reference: it erases the type of each message, and passes it to a [`Route`].
+
+use std::any::Any;
+use std::sync::Arc;
+
+use futures_core::future::BoxFuture;
+
+use crate::actor::cell::message::with_message;
+use crate::actor::refs::address::Address;
+use crate::actor::refs::target::{Activations, DefaultTimeout, Relocatable};
+use crate::actor::{
+    ActorPath, ActorRef, AnyRef, Protocol, RefTarget, StopKind, StopReason, Unsent, Waiting,
+    WireProtocol,
+};
+use crate::grain::client::ClientTarget;
+use crate::grain::directory::vtable::{Callee, KeyOf};
+use crate::grain::routing::route::Route;
+use crate::system::ActorSystem;
+use crate::wire::KeyBytes;
+
+pub(in crate::grain) struct GrainTarget<G: Callee> {
+    pub(in crate::grain) key: KeyOf<G>,
+    pub(in crate::grain) route: Route,
+}
+
+impl<G: Callee> GrainTarget<G> {
+    /// Returns a reference, which calls another cluster if this process is a client or the grain's
+    /// home is another datacenter.
+    pub(in crate::grain) fn reference(system: &ActorSystem, key: G::Key) -> ActorRef<G::Messages> {
+        let route = Route::new(system, G::vtable(), KeyBytes::of(&key));
+        if let Some(members) = route.other_cluster() {
+            return ClientTarget::grain::<G>(members, key);
+        }
+        let key = KeyOf(key);
+        ActorRef::from_target(Arc::new(Self { key, route }))
+    }
+
+    #[inline]
+    fn check(&self, message: &G::Messages) {
+        if message.is_local_only() {
+            self.route.check_local_only(message.method());
+        }
+    }
+}
+
+impl<G: Callee> RefTarget<G::Messages> for GrainTarget<G> {
+    fn deliver(&self, message: G::Messages) -> Result<(), Unsent<G::Messages>> {
+        self.check(&message);
+        let mut message = Some(message);
+        with_message(self.route.deliver(&self.key, &mut message), &mut message)
+    }
+
+    fn deliver_waiting(&self, message: G::Messages) -> Waiting<'_, G::Messages> {
+        self.check(&message);
+        Box::pin(async move {
+            let mut message = Some(message);
+            let sent = self.route.deliver_waiting(&self.key, &mut message).await;
+            with_message(sent, &mut message)
+        })
+    }
+
+    fn path(&self) -> ActorPath {
+        self.route.path(&self.key)
+    }
+
+    fn identity(&self) -> u64 {
+        self.route.identity()
+    }
+
+    fn local(&self) -> Option<AnyRef> {
+        self.route.local()
+    }
+
+    fn local_recipient(&self) -> Option<AnyRef> {
+        self.route.local_recipient()
+    }
+
+    fn subscriber_id(&self) -> Option<u64> {
+        self.route.subscriber_id()
+    }
+
+    fn subscribe_grain(&self) -> Option<BoxFuture<'static, StopReason>> {
+        self.route.subscribe_grain()
+    }
+
+    fn activations(&self) -> Option<Arc<dyn Activations>> {
+        self.route.activations()
+    }
+
+    fn relocatable(&self) -> Option<Arc<dyn Relocatable>> {
+        self.route.locator(&self.key)
+    }
+
+    fn address(&self) -> Option<Address> {
+        self.route.address()
+    }
+
+    fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        self.route.pace()
+    }
+
+    fn home(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        self.route.home()
+    }
+
+    fn default_timeout(&self) -> Option<DefaultTimeout> {
+        self.route.default_timeout()
+    }
+
+    fn durable_kind(&self) -> Option<&'static str> {
+        G::IS_DURABLE.then_some(G::kind().text)
+    }
+
+    fn stop(&self, how: StopKind) {
+        self.route.stop(how);
+    }
+}
