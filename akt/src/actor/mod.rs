@@ -20,11 +20,6 @@ pub(crate) mod call;
 pub(crate) mod cell;
 mod context;
 pub(crate) mod dead_letter;
-#[cfg(feature = "persistence")]
-pub(crate) mod durable;
-#[cfg(not(feature = "persistence"))]
-#[path = "without_persistence.rs"]
-pub(crate) mod durable;
 mod error;
 mod error_chain;
 mod event;
@@ -44,6 +39,11 @@ pub(crate) mod remoting;
 pub(crate) mod reply;
 mod report;
 pub(crate) mod spawn;
+#[cfg(feature = "persistence")]
+pub(crate) mod step;
+#[cfg(not(feature = "persistence"))]
+#[path = "without_persistence.rs"]
+pub(crate) mod step;
 mod store_error;
 pub(crate) mod stream;
 mod traits;
@@ -118,48 +118,76 @@ pub(crate) use type_name::full_wire_name;
 
 // Support for generated code.
 #[doc(hidden)]
-pub use self::{
-    call::reading::Reading,
-    cell::{HandlerName, HookSlot, Slot, Step},
-    context::untyped::NamesActor,
-    durable::Durability,
-    durable::ticket::Ticket,
-    macro_support::clone_probe::{CloneProbe, NotClone, SplitProbe, duplicate_carried},
-    macro_support::debug_probe::{Hides, NoSchema, SpanProbe, is_hidden, show, shown},
-    macro_support::defer_probe::{DeferProbe, NotGated},
-    macro_support::envelope::{dispatch_carried, unwrap_carried},
-    macro_support::error_counter::ErrorCounter,
-    macro_support::failure_watch::{FailingReply, FailureProbe, NeverFails, watch_failure},
-    macro_support::future_size::{assert_future_fits, future_bytes},
-    macro_support::handler_future::Answering,
-    macro_support::hints::{
-        AddHandlerAttributeToTheMethod, CallTheHandlerByItsName, HasFactory, ListedPart,
-        MergeHandlersBlocksIntoOne, RequiresListed, UseIntoFuture,
-    },
-    macro_support::hook_probe::{HookProbe, NotBoxed},
-    macro_support::sync_probe::{NotMoved, NotShared, Refused, ShareProbe, SharedState},
-    mailbox::kind::capacity,
-    options::{
-        CalledByOthers, ForOtherNodes, HandlerOptions, MakesRequests, Reentrant, Requirement,
-        WithStates, WrongStatePolicy, assert_orders_by_urgency,
-    },
-    protocol::facet::{Facet, Implemented, RemoteFacet, decode_implemented, inbound_options},
-    protocol::grain::DeclaredGrain,
-    protocol::narrow::{
-        Agreement, ContractRef, DeclaredArgument, DeclaredReply, DeclaredView, Side,
-        declared_argument, declared_reply, declared_view,
-    },
-    remoting::codec::{
-        Codec, IfAllTravel, MethodInfo, MovesBetweenThreads, Reach, RejectedCall, RemoteNo,
-        RemoteYes, Remoting, RequiresSerializable, Sends, UnsentCall, dispatch_inbound, local_only,
-        send_call, unwritten,
-    },
-    remoting::method::{ManyArguments, TakesAny, WireMethod},
-    remoting::name::WireName,
-    remoting::private::{NotSerializable, PrivateCodec, PrivateMethod, PrivateProbe},
-    remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink},
-    traits::{ContextOf, Crosses, DeclaredRef, HasHandlers, HookEvent, ResultParts},
+pub use self::call::reading::Reading;
+#[doc(hidden)]
+pub use self::cell::{HandlerName, HookSlot, Slot, Step};
+#[doc(hidden)]
+pub use self::context::untyped::NamesActor;
+#[doc(hidden)]
+pub use self::macro_support::clone_probe::{CloneProbe, NotClone, SplitProbe, duplicate_carried};
+#[doc(hidden)]
+pub use self::macro_support::debug_probe::{Hides, NoSchema, SpanProbe, is_hidden, show, shown};
+#[doc(hidden)]
+pub use self::macro_support::defer_probe::{DeferProbe, NotGated};
+#[doc(hidden)]
+pub use self::macro_support::envelope::{dispatch_carried, unwrap_carried};
+#[doc(hidden)]
+pub use self::macro_support::error_counter::ErrorCounter;
+#[doc(hidden)]
+pub use self::macro_support::failure_watch::{
+    FailingReply, FailureProbe, NeverFails, watch_failure,
 };
+#[doc(hidden)]
+pub use self::macro_support::future_size::{assert_future_fits, future_bytes};
+#[doc(hidden)]
+pub use self::macro_support::handler_future::Answering;
+#[doc(hidden)]
+pub use self::macro_support::hints::{
+    AddHandlerAttributeToTheMethod, CallTheHandlerByItsName, HasFactory, ListedPart,
+    MergeHandlersBlocksIntoOne, RequiresListed, UseIntoFuture,
+};
+#[doc(hidden)]
+pub use self::macro_support::hook_probe::{HookProbe, NotBoxed};
+#[doc(hidden)]
+pub use self::macro_support::sync_probe::{NotMoved, NotShared, Refused, ShareProbe, SharedState};
+#[doc(hidden)]
+pub use self::mailbox::kind::capacity;
+#[doc(hidden)]
+pub use self::options::{
+    CalledByOthers, ForOtherNodes, HandlerOptions, MakesRequests, Reentrant, Requirement,
+    WithStates, WrongStatePolicy, assert_orders_by_urgency,
+};
+#[doc(hidden)]
+pub use self::protocol::facet::{
+    Facet, Implemented, RemoteFacet, decode_implemented, inbound_options,
+};
+#[doc(hidden)]
+pub use self::protocol::grain::DeclaredGrain;
+#[doc(hidden)]
+pub use self::protocol::narrow::{
+    Agreement, ContractRef, DeclaredArgument, DeclaredReply, DeclaredView, Side, declared_argument,
+    declared_reply, declared_view,
+};
+#[doc(hidden)]
+pub use self::remoting::codec::{
+    Codec, IfAllTravel, MethodInfo, MovesBetweenThreads, Reach, RejectedCall, RemoteNo, RemoteYes,
+    Remoting, RequiresSerializable, Sends, UnsentCall, dispatch_inbound, local_only, send_call,
+    unwritten,
+};
+#[doc(hidden)]
+pub use self::remoting::method::{ManyArguments, TakesAny, WireMethod};
+#[doc(hidden)]
+pub use self::remoting::name::WireName;
+#[doc(hidden)]
+pub use self::remoting::private::{NotSerializable, PrivateCodec, PrivateMethod, PrivateProbe};
+#[doc(hidden)]
+pub use self::remoting::transport::{InboundCall, Outbound, PendingReply, ReplySink};
+#[doc(hidden)]
+pub use self::step::Durability;
+#[doc(hidden)]
+pub use self::step::ticket::Ticket;
+#[doc(hidden)]
+pub use self::traits::{ContextOf, Crosses, DeclaredRef, HasHandlers, HookEvent, ResultParts};
 
 // The runtime's own destinations of messages and replies. Integration tests inject faults through them.
 #[doc(hidden)]
@@ -170,4 +198,4 @@ pub use self::{
 
 #[cfg(feature = "persistence")]
 #[doc(hidden)]
-pub use durable::{StoredSchema, StoredState};
+pub use step::{StoredSchema, StoredState};

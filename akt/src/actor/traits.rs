@@ -8,8 +8,6 @@ use crate::actor::call::deferred_send::DeferredSend;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::{HookSlot, Slot, Step};
 use crate::actor::context::Ctx;
-use crate::actor::durable::Durability;
-use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::StartError;
 use crate::actor::mailbox::kind::MailboxKind;
 use crate::actor::message::Signal;
@@ -17,6 +15,8 @@ use crate::actor::options::{BehaviorState, HandlerOptions, Passivation, Requirem
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::remoting::codec::{RemoteYes, Remoting, WireProtocol};
 use crate::actor::remoting::transport::InboundCall;
+use crate::actor::step::Durability;
+use crate::actor::step::ticket::Ticket;
 
 /// The settings declared by `#[actor]` or `#[grain]`.
 ///

@@ -1,4 +1,4 @@
-//! What the rest of the crate sees of `durable` without the `persistence` feature.
+//! What the rest of the crate sees of `step` without the `persistence` feature.
 //!
 //! The `Actor` and `Protocol` traits name these types in every build. Here they have no values,
 //! because no actor is durable and no step is ever running.

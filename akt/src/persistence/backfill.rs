@@ -9,8 +9,7 @@
 use bytes::Bytes;
 
 use super::journal::Journal;
-use super::records::format;
-use super::records::format::{DELETED, ERASED_EPOCH, SWEEP_KIND, rejected};
+use super::records::format::{self, DELETED, ERASED_EPOCH, SWEEP_KIND, rejected};
 use super::store::{
     Activation, EntityId, IndexChange, Snapshot, Store, Write, WriteOutcome, bounded, unix_millis,
 };

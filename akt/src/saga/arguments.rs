@@ -5,7 +5,7 @@ use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::shortened;
-use crate::actor::durable::methods::MethodTable;
+use crate::actor::step::methods::MethodTable;
 use crate::persistence::records::digest::Digest;
 use crate::wire::MethodId;
 

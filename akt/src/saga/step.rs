@@ -14,8 +14,8 @@ use super::keyed::{KeyedAction, KeyedRequest};
 use super::obstacle::{Difference, Obstacle};
 use super::signal::Buffered;
 use super::{FinalError, StepError, StepPolicy};
-use crate::actor::durable::methods::MethodTable;
 use crate::actor::refs::address::Address;
+use crate::actor::step::methods::MethodTable;
 use crate::actor::{
     ActorRef, AskFault, Call, InboundCall, SendFault, StoreError, StoreErrorKind, WireProtocol,
 };

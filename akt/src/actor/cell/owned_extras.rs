@@ -53,7 +53,7 @@ pub(super) struct OwnedExtras {
     /// Per-message instrumentation.
     pub(super) observer: Option<Box<Observer>>,
     #[cfg(feature = "persistence")]
-    pub(super) session: Option<Box<super::hosted::durable::Session>>,
+    pub(super) session: Option<Box<super::hosted::steps::Session>>,
 }
 
 /// A scheduled wakeup.

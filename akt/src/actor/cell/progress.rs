@@ -36,7 +36,7 @@ impl AnyRef {
     fn has_unflushed_steps(&self) -> bool {
         let parked = self.base().parked_gate();
         let gate = parked.and_then(|parked| parked.lock().clone());
-        gate.is_some_and(|gate| !gate.poll(crate::actor::durable::Until::Flushed))
+        gate.is_some_and(|gate| !gate.poll(crate::actor::step::Until::Flushed))
     }
 
     #[cfg(not(feature = "persistence"))]

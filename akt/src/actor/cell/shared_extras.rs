@@ -13,15 +13,14 @@ use once_cell::race::OnceBox;
 use super::{Base, Observation, SystemMessage};
 use crate::actor::cell::WeakPlace;
 use crate::actor::cell::deadlock::Waits;
-use crate::actor::cell::services::Owner;
-use crate::actor::cell::services::Tally;
-#[cfg(feature = "persistence")]
-use crate::actor::durable::Gate;
+use crate::actor::cell::services::{Owner, Tally};
 use crate::actor::meter::Measure;
 use crate::actor::metrics::{Clocked, MetricsLevel};
 use crate::actor::path::ActorPath;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::Delegate;
+#[cfg(feature = "persistence")]
+use crate::actor::step::Gate;
 use crate::base::panic::Contained;
 use crate::base::sync::{LazyBox, Mutex};
 use crate::base::time::Stamp;

@@ -4,8 +4,8 @@ use std::marker::PhantomData;
 
 use super::clone_probe::SplitProbe;
 use crate::actor::call::deferred_send::DeferredSend;
-use crate::actor::durable::ticket::Ticket;
 use crate::actor::refs::actor_ref::ActorRef;
+use crate::actor::step::ticket::Ticket;
 use crate::actor::traits::Protocol;
 
 /// Probes whether a message is `Send`, to avoid a second error for one that is not.

@@ -6,10 +6,12 @@
 use std::convert::Infallible;
 
 use crate::actor::cell::current;
-#[cfg(feature = "persistence")]
-use crate::actor::durable::{error_watch::report_error, ticket::Ticket};
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::{Handover, Outcome, Reply, ReplyPort};
+#[cfg(feature = "persistence")]
+use crate::actor::step::error_watch::report_error;
+#[cfg(feature = "persistence")]
+use crate::actor::step::ticket::Ticket;
 use crate::actor::traits::Protocol;
 use crate::wire::{Failure, Schema};
 

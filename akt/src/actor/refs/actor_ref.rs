@@ -25,7 +25,6 @@ use crate::actor::cell::message::{take, with_message};
 use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
-use crate::actor::durable::ticket::Ticket;
 use crate::actor::error::{SendFault, TellError, Unsent};
 use crate::actor::mailbox::policy::MailboxPolicy;
 use crate::actor::message::{Accepts, StopReason, Terminated};
@@ -35,10 +34,11 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::{AnyRef, Counted};
 use crate::actor::refs::recipient::Recipient;
-use crate::actor::refs::target::Activations;
-use crate::actor::refs::target::Command;
-use crate::actor::refs::target::{DefaultTimeout, OptionsSource, RefTarget, Relocatable, StopKind};
+use crate::actor::refs::target::{
+    Activations, Command, DefaultTimeout, OptionsSource, RefTarget, Relocatable, StopKind,
+};
 use crate::actor::reply::{Receiver, Reply};
+use crate::actor::step::ticket::Ticket;
 use crate::actor::traits::Protocol;
 use crate::dispatch::Home;
 

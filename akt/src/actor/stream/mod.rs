@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use tokio::sync::{Semaphore, TryAcquireError, mpsc};
 
 use self::open::OpenStream;
-use crate::actor::durable::ticket::{Barrier, Ticket};
+use crate::actor::step::ticket::{Barrier, Ticket};
 use crate::actor::undo::UndoFlag;
 use crate::base::limits::STREAM_CREDIT;
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, future};
 
 use super::upgrade::{self, Command, DroppedField};
-use crate::actor::durable::methods::MethodTable;
+use crate::actor::step::methods::MethodTable;
 use crate::actor::{Durability, StoredSchema, StoredState};
 use crate::grain::kind::{Registration, unbox};
 use crate::grain::spec::{Shown, kind_of};

@@ -14,7 +14,9 @@ use super::session::{Session, Sessions};
 use crate::actor::cell::services::Owner;
 use crate::actor::cell::subscribers::{Permits, Subscribers};
 #[cfg(feature = "persistence")]
-use crate::actor::durable::{output::Output, ticket::Ticket};
+use crate::actor::step::output::Output;
+#[cfg(feature = "persistence")]
+use crate::actor::step::ticket::Ticket;
 use crate::actor::{AskFault, CallInfo, Caller, InboundCall, SendFault};
 use crate::base::time;
 use crate::dispatch::task;

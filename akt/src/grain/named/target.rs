@@ -76,7 +76,7 @@ pub(in crate::grain) async fn raw_ask(
 pub(crate) async fn check<P: WireProtocol>(actor: &ActorRef<P>) -> Result<bool, AskFault> {
     let send = |call| {
         // A lookup has no effect, so a durable handler need not hold it.
-        let _ungated = crate::actor::durable::ticket::Gated::enter(None);
+        let _ungated = crate::actor::step::ticket::Gated::enter(None);
         if let Err(unsent) = actor.deliver(P::from_inbound(Box::new(call)))
             && let Ok(call) = unsent.message.into_inbound()
         {

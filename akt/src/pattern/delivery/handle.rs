@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::actor::durable::ticket::Ticket;
+use crate::actor::step::ticket::Ticket;
 use crate::base::panic::Contained;
 use crate::pattern::delivery::front::{Control, Incoming, Shared};
 use crate::pattern::delivery::{DeliveryFault, DeliveryId, Rejected, SendError};

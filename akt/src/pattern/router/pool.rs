@@ -13,7 +13,7 @@ use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::{mpsc, oneshot, watch};
 
-use crate::actor::durable::ticket::Gated;
+use crate::actor::step::ticket::Gated;
 use crate::actor::{
     Actor, ActorRef, Ctx, Factory, Spawn, SpawnError, Spawning, StopKind, StopReason, TypedRef,
 };

@@ -5,8 +5,7 @@ use tokio::sync::mpsc;
 
 use super::tables::{Item, Row, Table, TableId};
 use super::{BackupError, Progress, QUEUED_BATCHES, Source, Totals, bytes_of};
-use crate::persistence::records::format;
-use crate::persistence::records::format::{DELETED, ENCRYPTED, is_internal_kind};
+use crate::persistence::records::format::{self, DELETED, ENCRYPTED, is_internal_kind};
 use crate::persistence::store::{ENTRY_PREFIX, EntityId};
 use crate::wire::is_well_formed;
 

@@ -17,7 +17,7 @@ use std::marker::PhantomData;
 use super::raw::RawCollection;
 use super::values::decode_key;
 use crate::actor::StoredState;
-use crate::actor::durable::{ReadEvent, Reencode};
+use crate::actor::step::{ReadEvent, Reencode};
 use crate::persistence::OrderedKey;
 use crate::persistence::records::format;
 use crate::wire::{

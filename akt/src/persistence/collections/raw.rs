@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use super::cache::Cache;
 use super::scan::{Entry, KeyRange};
 use crate::actor::StoreError;
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 use crate::base::rng::Rng;
 use crate::persistence::entity::Entity;
 use crate::persistence::store::ENTRY_PREFIX;

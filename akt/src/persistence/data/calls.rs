@@ -16,8 +16,7 @@ use crate::base::panic::{catch, discard};
 use crate::persistence::FailedCall;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::records::stored_call::{Repeat, StoredCall};
-use crate::persistence::records::task;
-use crate::persistence::records::task::StoredTask;
+use crate::persistence::records::task::{self, StoredTask};
 use crate::persistence::store::{EntityId, Record, RecordId};
 use crate::wire::inspect::TEXT_BYTES;
 

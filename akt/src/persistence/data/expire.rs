@@ -22,8 +22,7 @@ use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::persistence::journal::polling::RowPoll;
-use crate::persistence::records::format;
-use crate::persistence::records::format::{ERASED_EPOCH, SWEEP_KIND as KIND};
+use crate::persistence::records::format::{self, ERASED_EPOCH, SWEEP_KIND as KIND};
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{

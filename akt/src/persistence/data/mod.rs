@@ -51,7 +51,7 @@ use super::journal::Journal;
 pub use super::store::KindUsage;
 use super::store::{Activation, EntityId, ListedEntity, Record, bounded, unavailable, unix_millis};
 use super::{DurableOptions, Store, StoreError};
-use crate::actor::durable::methods::MethodTable;
+use crate::actor::step::methods::MethodTable;
 use crate::actor::{StoredSchema, StoredState};
 use crate::base::limits::{STORE_PAGE, STORE_USAGE_TIMEOUT};
 use crate::base::time;

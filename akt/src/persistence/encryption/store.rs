@@ -23,8 +23,7 @@ use crate::base::rng::Rng;
 use crate::base::time::{self, WallClock};
 use crate::persistence::jobs::generations;
 use crate::persistence::keys::retired_key;
-use crate::persistence::records::format;
-use crate::persistence::records::format::ENCRYPTION_KIND;
+use crate::persistence::records::format::{self, ENCRYPTION_KIND};
 use crate::persistence::store::{
     Activation, Claim, Claimed, EntityId, Event, LogSync, PageLimit, PollRead, PollResult,
     ProjectionStore, Record, SliceRange, Snapshot, Store, StoreFuture, StoreProfile, Write,

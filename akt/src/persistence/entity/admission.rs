@@ -10,10 +10,9 @@ use super::Entity;
 use crate::actor::admission::overload::Overload;
 use crate::actor::admission::{Lane, Permit, Remaining, Request, Waiter};
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::durable::Decision;
 use crate::actor::meter::Measure;
-use crate::base::time;
-use crate::base::time::Instant;
+use crate::actor::step::Decision;
+use crate::base::time::{self, Instant};
 
 #[derive(Default)]
 pub(super) struct Turn {

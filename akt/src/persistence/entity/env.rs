@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::proto::Context;
-use crate::actor::durable::methods::MethodTable;
 use crate::actor::meter::Measure;
+use crate::actor::step::methods::MethodTable;
 use crate::actor::{ActorPath, AnyRef, AskFault, StoreError, StoreErrorKind};
 use crate::base::limits::GRAIN_KEY_BYTES;
 use crate::base::time;

@@ -18,12 +18,12 @@ use super::proto::Encoded;
 use super::transaction::Part;
 use super::{Entity, calls};
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::durable::output::{HeldReply, OpenReply, Output};
-use crate::actor::durable::{
+use crate::actor::meter::Measure;
+use crate::actor::step::output::{HeldReply, OpenReply, Output};
+use crate::actor::step::{
     Access, Decision, Fact, Gate, OutputGate, Recovered, Status, StepInfo, StepNumber, Transient,
     Undoable, Undone, Until, Visit,
 };
-use crate::actor::meter::Measure;
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
 use crate::base::time;

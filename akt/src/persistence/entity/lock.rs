@@ -14,7 +14,7 @@ use super::admission::Turn;
 use super::driver::shared_commit::Offers;
 use super::proto::{Core, IdleCore};
 use super::{Entity, driver};
-use crate::actor::durable::Recovered;
+use crate::actor::step::Recovered;
 
 pub(super) enum Form {
     Idle(IdleCore),

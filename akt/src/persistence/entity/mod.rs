@@ -62,8 +62,8 @@ use self::fields::FieldCodec;
 #[cfg(feature = "cluster")]
 pub(crate) use self::handler::NewReminder;
 use self::lock::{Form, Locked};
-use crate::actor::durable::methods::MethodTable;
-use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::step::methods::MethodTable;
+use crate::actor::step::{Gate, StepNumber};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AnyRef, StoreError, Ticket};
 use crate::persistence::DurableOptions;

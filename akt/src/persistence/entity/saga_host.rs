@@ -8,7 +8,7 @@ use super::Entity;
 use super::driver::load::waiting_records;
 use super::proto::Changes;
 use crate::actor::StoreError;
-use crate::actor::durable::output::Output;
+use crate::actor::step::output::Output;
 use crate::base::limits::STORE_PAGE;
 use crate::persistence::journal::restore::CommittedRow;
 use crate::persistence::keys::key_scan::KeyPages;

@@ -28,8 +28,7 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::journal::Journal;
 use crate::persistence::keys::key_scan::remove_keys;
-use crate::persistence::records::format;
-use crate::persistence::records::format::SWEEP_KIND;
+use crate::persistence::records::format::{self, SWEEP_KIND};
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::store::{
     EntityId, IndexedStore, Snapshot, Write, WriteOutcome, bounded, millis, unix_millis,

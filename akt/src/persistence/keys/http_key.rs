@@ -7,7 +7,7 @@
 use bytes::Bytes;
 
 use crate::actor::call::kind::CallKey;
-use crate::actor::durable::methods::Canonical;
+use crate::actor::step::methods::Canonical;
 use crate::persistence::records::digest::Digest;
 use crate::persistence::records::format::note;
 

@@ -12,7 +12,7 @@
 use bytes::Bytes;
 
 use super::http_key::HTTP_KEY_PREFIX;
-use crate::actor::durable::methods::Canonical;
+use crate::actor::step::methods::Canonical;
 use crate::actor::{Caller, InboundCall};
 use crate::base::identity::Identity;
 use crate::persistence::records::digest::Digest;

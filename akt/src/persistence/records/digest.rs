@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-use crate::actor::durable::methods::Canonical;
+use crate::actor::step::methods::Canonical;
 use crate::wire::inspect::{Composite, composite, elements, scalar};
 
 /// The number of scalars that a [`Digest`] keeps.

@@ -31,7 +31,7 @@ use crate::actor::call::reading::Reading;
 use crate::actor::cell::current::{self, Sender};
 use crate::actor::cell::services::Services;
 use crate::actor::dead_letter::DeadLetterReason;
-use crate::actor::durable::ticket::{Gated, Ticket};
+use crate::actor::step::ticket::{Gated, Ticket};
 use crate::actor::{ActorRef, Call, DeadLetter, MessageContext, Protocol, SendFault, TypedRef};
 use crate::system::core::Core;
 use crate::system::scheduler::builder::What;

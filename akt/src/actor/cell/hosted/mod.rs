@@ -5,13 +5,13 @@
 
 #[cfg(feature = "cluster")]
 pub(super) mod departure;
-#[cfg(feature = "persistence")]
-pub(super) mod durable;
 #[cfg(feature = "cluster")]
 pub(super) mod eviction;
 #[cfg(feature = "cluster")]
 mod message;
 mod points;
+#[cfg(feature = "persistence")]
+pub(super) mod steps;
 #[cfg(feature = "cluster")]
 pub(crate) mod subscribers;
 #[cfg(feature = "cluster")]

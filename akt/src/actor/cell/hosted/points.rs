@@ -23,11 +23,11 @@ use crate::actor::cell::observation::Running;
 use crate::actor::cell::raw::Outcome;
 use crate::actor::cell::turn::{Next, Turn};
 use crate::actor::cell::{Activity, CellVTable, HookSlot, Parts, Phase, Step};
-#[cfg(feature = "persistence")]
-use crate::actor::durable::{Access, Fact};
 use crate::actor::error::AskFault;
 use crate::actor::options::HandlerOptions;
 use crate::actor::remoting::transport::InboundCall;
+#[cfg(feature = "persistence")]
+use crate::actor::step::{Access, Fact};
 use crate::actor::traits::Actor;
 
 /// On the way from the mailbox to the handler, in this order.
@@ -402,7 +402,7 @@ pub(in crate::actor::cell) fn start_hook_or_recovery<'a>(
     if activity == Activity::Recovery
         && let Some(durable) = &vtable.durable
     {
-        return super::durable::recover(durable, parts, slot);
+        return super::steps::recover(durable, parts, slot);
     }
     (vtable.hook)(parts, activity, slot)
 }

@@ -12,10 +12,10 @@ use crate::actor::call::message_context::MessageContext;
 use crate::actor::cell::Phase;
 use crate::actor::cell::backlog::Origin;
 use crate::actor::cell::turn::Turn;
-#[cfg(feature = "persistence")]
-use crate::actor::durable::{Access, Fact, Gate};
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::remoting::transport::InboundCall;
+#[cfg(feature = "persistence")]
+use crate::actor::step::{Access, Fact, Gate};
 use crate::base::panic::contain;
 
 /// The most consecutive activations whose stop refreshes the views. A start hook can make other actors

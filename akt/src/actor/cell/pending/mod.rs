@@ -78,7 +78,7 @@ pub(crate) struct Work {
     pub(crate) timers: Timers,
     pub(super) setup: Option<Box<Setup>>,
     #[cfg(feature = "persistence")]
-    pub(super) start: Option<Box<super::hosted::durable::StartWork>>,
+    pub(super) start: Option<Box<super::hosted::steps::StartWork>>,
 }
 
 impl Work {

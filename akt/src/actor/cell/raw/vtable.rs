@@ -20,7 +20,7 @@ use super::{Base, Cell, Head, run};
 use crate::actor::call::caller::CallInfo;
 use crate::actor::cell::Activity;
 #[cfg(feature = "persistence")]
-use crate::actor::cell::hosted::durable::DurableVTable;
+use crate::actor::cell::hosted::steps::DurableVTable;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::context::Ctx;
 use crate::actor::macro_support::future_size::assert_futures_fit;

@@ -32,8 +32,7 @@ use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
-use crate::persistence::records::format;
-use crate::persistence::records::format::payload;
+use crate::persistence::records::format::{self, payload};
 use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::records::task::{
     Action, AttemptId, EarlyClaim, Report, StoredTask, name_in,

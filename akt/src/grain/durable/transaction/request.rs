@@ -18,8 +18,7 @@ use crate::actor::{AskFault, Ticket};
 use crate::base::limits::REMOTE_ASK_TIMEOUT;
 use crate::base::time;
 use crate::grain::durable::encoded::encoded_reply;
-use crate::persistence::records::format;
-use crate::persistence::records::format::check_idempotency_key;
+use crate::persistence::records::format::{self, check_idempotency_key};
 use crate::system::ActorSystem;
 
 impl ActorSystem {

@@ -15,9 +15,9 @@ use bytes::Bytes;
 
 use super::stored::ReplyTracker;
 use super::tasks::result_refused;
-use crate::actor::durable::output::{Output, Verdict};
 use crate::actor::meter::Measure;
 use crate::actor::reply::Handover;
+use crate::actor::step::output::{Output, Verdict};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, ReplySink, StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;

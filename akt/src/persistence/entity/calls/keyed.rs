@@ -5,9 +5,9 @@ use std::convert::identity;
 use bytes::Bytes;
 
 use super::{CallStep, reply_with};
-use crate::actor::durable::output::{OpenReply, Verdict};
-use crate::actor::durable::ticket::uncertain;
 use crate::actor::meter::Measure;
+use crate::actor::step::output::{OpenReply, Verdict};
+use crate::actor::step::ticket::uncertain;
 use crate::actor::{AskFault, InboundCall, ReplySink, StoreError, StoreErrorKind};
 use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;

@@ -4,7 +4,7 @@ use tokio::sync::SemaphorePermit;
 
 use super::writes::{Sharing, complete_and_write, submit};
 use crate::actor::admission::{Operation, Permit};
-use crate::actor::durable::{Recovered, Undone};
+use crate::actor::step::{Recovered, Undone};
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;

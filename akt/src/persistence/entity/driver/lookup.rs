@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use bytes::Bytes;
 
 use super::load::corrupt;
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 use crate::actor::{AskFault, StoreError};
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;

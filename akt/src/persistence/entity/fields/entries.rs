@@ -9,8 +9,8 @@ use std::mem::take;
 use bytes::Bytes;
 
 use super::FieldCodec;
-use crate::actor::durable::output::{Output, Verdict};
-use crate::actor::durable::{Access, StepNumber};
+use crate::actor::step::output::{Output, Verdict};
+use crate::actor::step::{Access, StepNumber};
 use crate::actor::{StoreError, StoredState};
 use crate::base::limits::{DURABLE_PENDING_BYTES, STORE_PAGE_BYTES};
 use crate::persistence::collections::{
@@ -18,8 +18,7 @@ use crate::persistence::collections::{
 };
 use crate::persistence::entity::proto::{Changes, Draft, Encoded};
 use crate::persistence::jobs::generations::deletion_task;
-use crate::persistence::records::format;
-use crate::persistence::records::format::rejected;
+use crate::persistence::records::format::{self, rejected};
 use crate::persistence::store::{Record, Snapshot};
 use crate::wire::inspect::{Composite, Field};
 

@@ -10,8 +10,7 @@ use super::FieldCodec;
 use crate::actor::{StoreError, StoredState};
 use crate::persistence::entity::proto::{Changes, Draft, EventNumber, Submission};
 use crate::persistence::index::{EntryChecks, IndexSpec, has_entry, maintains_optional};
-use crate::persistence::records::format;
-use crate::persistence::records::format::rejected;
+use crate::persistence::records::format::{self, rejected};
 use crate::persistence::store::{Activation, IndexChange, IndexId, Store};
 
 /// By the name of the index. One whose value is unknown is missing.

@@ -13,12 +13,11 @@ use parking_lot::Mutex;
 
 use super::env::Env;
 use super::proto::{Baseline, Beginning, Draft, Encoded, EventNumber};
-use crate::actor::durable::Access;
 use crate::actor::meter::Measure;
+use crate::actor::step::Access;
 use crate::actor::{StoreError, StoredState};
 use crate::base::text::Sanitized;
-use crate::persistence::records::format;
-use crate::persistence::records::format::rejected;
+use crate::persistence::records::format::{self, rejected};
 use crate::persistence::snapshot::{Carried, Snapshots};
 use crate::persistence::store::Snapshot;
 

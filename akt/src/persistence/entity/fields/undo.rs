@@ -3,11 +3,10 @@
 use bytes::Bytes;
 
 use super::FieldCodec;
-use crate::actor::durable::Undone;
+use crate::actor::step::Undone;
 use crate::actor::{StoreError, StoredState};
 use crate::persistence::entity::proto::ChangedBy;
-use crate::persistence::records::format;
-use crate::persistence::records::format::{StateCopy, rejected};
+use crate::persistence::records::format::{self, StateCopy, rejected};
 use crate::persistence::snapshot::Carried;
 
 /// The entity before a step changed its fields.

@@ -36,7 +36,7 @@ use super::pipeline::Submission;
 use super::reminders::ReminderChanges;
 use super::step::{Step, StepOrigin};
 use super::{Core, Counts, Outcome, Phase};
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::numbers::EventNumber;
 use super::pipeline::Submission;
 use super::reminders::{KeepsTick, has_ended};
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{IndexChange, Record, RecordId, Snapshot, Write};
 

@@ -10,7 +10,7 @@ use super::key_table::IdleKeys;
 use super::row::{EventCounts, Row};
 use super::steps::Steps;
 use super::{Core, Phase};
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 
 pub(crate) struct IdleCore {
     row: Row,

@@ -11,8 +11,8 @@ use super::key_table::{Handled, Known};
 use super::step::ReplyStep;
 use super::{Context, Core};
 use crate::actor::call::kind::CallKind;
-use crate::actor::durable::StepNumber;
-use crate::actor::durable::methods::{Handler, MethodTable};
+use crate::actor::step::StepNumber;
+use crate::actor::step::methods::{Handler, MethodTable};
 use crate::actor::{InboundCall, StoreError, StoreErrorKind};
 use crate::base::limits::{
     IDEMPOTENCY_REPLY_BYTES, IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME,

@@ -80,7 +80,7 @@ pub(crate) use self::stored_calls::{Claimant, ReplyUse};
 use self::tasks::Tasks;
 pub(crate) use self::tasks::{Reported, result_record, task_record};
 use super::fields::undo::Undo;
-use crate::actor::durable::{Status, StepNumber, Undone};
+use crate::actor::step::{Status, StepNumber, Undone};
 use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
 use crate::persistence::DurableOptions;

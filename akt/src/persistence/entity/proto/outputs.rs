@@ -6,8 +6,8 @@ use super::Core;
 use super::chain::aborted;
 use super::steps::Steps;
 use crate::actor::AskFault;
-use crate::actor::durable::StepNumber;
-use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::step::StepNumber;
+use crate::actor::step::output::{Output, Verdict};
 use crate::actor::undo::UndoFlag;
 
 #[derive(Default)]

@@ -14,7 +14,7 @@ use super::outputs::Decided;
 use super::reminders::KeepsTick;
 use super::step::Step;
 use super::{Core, Counts, Ending, Outcome, Phase};
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 use crate::persistence::store::{EntityId, IndexChange, Write};
 
 #[derive(Default)]

@@ -1,7 +1,7 @@
 //! How far an activation's steps have come, which decides their outputs.
 
-use crate::actor::durable::StepNumber;
-use crate::actor::durable::output::Verdict;
+use crate::actor::step::StepNumber;
+use crate::actor::step::output::Verdict;
 use crate::actor::{AskFault, StoreError};
 
 #[derive(Default)]

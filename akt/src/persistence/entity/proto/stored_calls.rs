@@ -10,7 +10,7 @@ use super::numbers::Epoch;
 use super::step::StepOrigin;
 use super::{Context, Core, Phase};
 use crate::actor::call::kind::DueToken;
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 use crate::actor::{InboundCall, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES};
 use crate::persistence::FailedCall;

@@ -5,8 +5,8 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 
 use super::Request;
-use crate::actor::durable::StepNumber;
-use crate::actor::durable::output::{Output, Verdict};
+use crate::actor::step::StepNumber;
+use crate::actor::step::output::{Output, Verdict};
 use crate::actor::{AskFault, InboundCall, ReplySink};
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::calls::keyed::repeat_transaction;

@@ -29,7 +29,7 @@ use super::lock::Waits;
 pub(crate) use super::proto::aborted;
 use super::proto::{Key, NewPart, PartEnd, ReminderChanges, dependent_abort};
 use crate::actor::call::origin::Origin;
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 use crate::actor::{AskFault, MessageContext, StoreError, StoreErrorKind};
 
 /// What the grain service needs from the call that began a part.

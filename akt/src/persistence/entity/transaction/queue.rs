@@ -20,7 +20,7 @@ use tokio::sync::oneshot;
 
 use super::{Earlier, LocalPart};
 use crate::actor::admission::Operation;
-use crate::actor::durable::StepNumber;
+use crate::actor::step::StepNumber;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::{STORE_BATCH, STORE_BATCH_BYTES};
 use crate::base::rng::Rng;

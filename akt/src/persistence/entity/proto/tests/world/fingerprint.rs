@@ -9,7 +9,7 @@ use std::mem::discriminant;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::World;
-use crate::actor::durable::output::{ClaimOutcome, Output};
+use crate::actor::step::output::{ClaimOutcome, Output};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, StoreError};
 use crate::persistence::entity::fields::undo::Undo;

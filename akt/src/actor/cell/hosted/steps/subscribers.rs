@@ -15,10 +15,10 @@ use std::sync::atomic::Ordering;
 use crate::actor::cell::backlog::{Deferred, Origin, Position, Reason};
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::turn::Turn;
-use crate::actor::durable::{Access, Gate};
 use crate::actor::error::SendFault;
 use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::transport::InboundCall;
+use crate::actor::step::{Access, Gate};
 use crate::base::limits::STORE_PAGE;
 
 /// Returns `true` if `message` is an undecoded call for which `test` holds.

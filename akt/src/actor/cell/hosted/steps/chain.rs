@@ -6,7 +6,7 @@
 use super::with_gated_call;
 use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::{Next, Turn};
-use crate::actor::durable::Until;
+use crate::actor::step::Until;
 
 impl Turn<'_> {
     /// Handles the next message if it is a transaction that need not wait, and otherwise waits.

@@ -5,8 +5,8 @@ use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::backlog::Origin;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::turn::Turn;
-use crate::actor::durable::{Decision, Fact};
 use crate::actor::remoting::codec::decode_into;
+use crate::actor::step::{Decision, Fact};
 use crate::base::time;
 
 impl Turn<'_> {

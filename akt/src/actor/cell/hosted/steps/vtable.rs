@@ -4,9 +4,9 @@ use std::any::Any;
 
 use crate::actor::cell::message::{AnyMessage, downcast};
 use crate::actor::cell::vtable::{actor, wrong_actor};
-use crate::actor::durable::methods::MethodTable;
-use crate::actor::durable::ticket::Ticket;
-use crate::actor::durable::{Open, StoredState};
+use crate::actor::step::methods::MethodTable;
+use crate::actor::step::ticket::Ticket;
+use crate::actor::step::{Open, StoredState};
 use crate::actor::{Actor, HandlerOptions, InboundCall, Protocol, WireProtocol};
 
 /// The operations that only durable actors need.

@@ -13,8 +13,8 @@ use crate::actor::call::message_context::MessageToken;
 use crate::actor::cell::Work;
 use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::Turn;
-use crate::actor::durable::Access;
-use crate::actor::durable::ticket::TellLog;
+use crate::actor::step::Access;
+use crate::actor::step::ticket::TellLog;
 
 /// Exists only if the start hooks have left a timer, pipe or request, or a message to the actor itself.
 #[derive(Default)]

@@ -10,9 +10,9 @@ use std::time::Duration;
 use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::Turn;
 use crate::actor::cell::{Activity, Phase, Timer, Wait};
-use crate::actor::durable::{Transient, Undone};
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
+use crate::actor::step::{Transient, Undone};
 use crate::base::panic::{catch, contain};
 use crate::supervision::Failure;
 

@@ -5,8 +5,8 @@ use std::sync::{Arc, OnceLock};
 use tracing::Span;
 use tracing::field::{Empty, display};
 
-use crate::actor::durable::output::Output;
-use crate::actor::durable::{Gate, StepNumber};
+use crate::actor::step::output::Output;
+use crate::actor::step::{Gate, StepNumber};
 use crate::actor::undo::UndoFlag;
 use crate::base::text::Sanitized;
 

@@ -2,7 +2,7 @@
 
 use super::abort::Stage;
 use crate::actor::cell::turn::Turn;
-use crate::actor::durable::{Access, Undoable};
+use crate::actor::step::{Access, Undoable};
 
 impl Turn<'_> {
     /// Precedes the user code of the open step, once its `access` is known.
