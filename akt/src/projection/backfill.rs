@@ -14,12 +14,13 @@ use super::build::Generation;
 use super::handler::Definition;
 use super::record::Record;
 use crate::actor::StoreError;
-use crate::base::limits::{PROJECTION_ERROR_BYTES, STORE_PAGE, STORE_RETRY};
+use crate::base::limits::{PROJECTION_ERROR_BYTES, STORE_PAGE};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::grain::durable::hosts::backfills::{self, Backfill};
 use crate::persistence::Store;
 use crate::persistence::backfill::{self, LatestEvent};
+use crate::persistence::jobs::{self, Job, JobProgress};
 use crate::persistence::journal::Journal;
 use crate::persistence::records::format::rejected;
 use crate::persistence::store::{EntityId, Event, bounded};
@@ -68,46 +69,61 @@ pub(super) async fn coverage(
 pub(super) struct Backfiller {
     definition: Arc<Definition>,
     system: ActorSystem,
+    /// The build whose slice 0 this node runs.
+    assigned: watch::Receiver<Option<Generation>>,
     /// The build for which this node has last worked on a pass.
     attempted: Option<Generation>,
     has_reported_wait: bool,
 }
 
+impl Job for Backfiller {
+    async fn step(&mut self, progress: &JobProgress) -> Result<(), StoreError> {
+        let assigned = *self.assigned.borrow_and_update();
+        match assigned {
+            Some(build) if self.advance(build, progress).await? => {}
+            Some(_) => {
+                progress
+                    .idle(time::within(POLL_INTERVAL, self.reassigned()))
+                    .await;
+            }
+            None => progress.idle(self.reassigned()).await,
+        }
+        Ok(())
+    }
+}
+
 impl Backfiller {
-    pub(super) fn new(definition: Arc<Definition>, system: ActorSystem) -> Self {
-        Self {
+    /// Works whenever `assigned` has a build, until the future is dropped.
+    pub(super) async fn run(
+        definition: Arc<Definition>,
+        system: ActorSystem,
+        assigned: watch::Receiver<Option<Generation>>,
+    ) {
+        let progress = Journal::of(&system)
+            .jobs
+            .start("backfill", definition.options.name);
+        let backfiller = Self {
             definition,
             system,
+            assigned,
             attempted: None,
             has_reported_wait: false,
-        }
+        };
+        jobs::run(backfiller, progress).await;
     }
 
-    /// Works whenever `assigned` has a build, until the runner ends.
-    pub(super) async fn run(mut self, mut assigned: watch::Receiver<Option<Generation>>) {
-        let projection = self.definition.options.name;
-        let mut has_warned = false;
-        loop {
-            let Ok(Some(build)) = assigned.wait_for(Option::is_some).await.map(|it| *it) else {
-                return;
-            };
-            match self.step(build).await {
-                Ok(true) => has_warned = false,
-                Ok(false) => {
-                    time::within(POLL_INTERVAL, assigned.changed()).await;
-                }
-                Err(error) => {
-                    if !std::mem::replace(&mut has_warned, true) {
-                        tracing::warn!(projection, error = %Sanitized(&error), "backfill failed; retrying");
-                    }
-                    time::sleep(STORE_RETRY).await;
-                }
-            }
+    async fn reassigned(&mut self) {
+        if self.assigned.changed().await.is_err() {
+            std::future::pending::<()>().await;
         }
     }
 
     /// Begins a pass, or handles its next page. Returns `false` if there is nothing to do for now.
-    async fn step(&mut self, build: Generation) -> Result<bool, StoreError> {
+    async fn advance(
+        &mut self,
+        build: Generation,
+        progress: &JobProgress,
+    ) -> Result<bool, StoreError> {
         let projection = self.definition.options.name;
         let kind = self.definition.options.kind;
         let journal = Journal::of(&self.system);
@@ -125,7 +141,9 @@ impl Backfiller {
         match current {
             Some(from) if from.next.is_some() => {
                 self.attempted = Some(build);
-                let to = self.visit_page(&*connection.store, from.clone()).await?;
+                let to = self
+                    .visit_page(&*connection.store, from.clone(), progress)
+                    .await?;
                 bounded(backfills::advance(list, kind, &from, &to)).await?;
                 if to.next.is_none() {
                     tracing::info!(projection, kind, skipped = to.skipped, "backfill ended");
@@ -159,10 +177,12 @@ impl Backfiller {
         &self,
         store: &dyn Store,
         mut pass: Backfill,
+        progress: &JobProgress,
     ) -> Result<Backfill, StoreError> {
         let options = &self.definition.options;
         let from = pass.next.take().unwrap_or_default();
         let rows = bounded(store.list(options.kind, &from, STORE_PAGE)).await?;
+        progress.add(rows.len());
         if let Some(last) = rows.last()
             && rows.len() >= STORE_PAGE
         {

@@ -341,8 +341,8 @@ impl Registered {
         let progress = Arc::<Mutex<Progress>>::default();
         let assigned = progress.lock().backfill.subscribe();
         let runner = Runner::new(self, heads, signal, Arc::clone(&progress));
-        let backfiller = Backfiller::new(Arc::clone(&runner.definition), system.clone());
-        let backfills = backfiller.run(assigned).boxed();
+        let backfills =
+            Backfiller::run(Arc::clone(&runner.definition), system.clone(), assigned).boxed();
         let runner = Origin::Service.around(runner.run().boxed());
         let renames = renamed::check(cluster.clone(), Arc::clone(&store), kind).boxed();
         let journal = Journal::of(system);

@@ -9,6 +9,7 @@ pub mod fixtures;
 mod health;
 pub mod http;
 mod indexes;
+mod jobs;
 mod stuck;
 mod tasks;
 pub mod webdriver;

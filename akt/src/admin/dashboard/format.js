@@ -12,7 +12,7 @@ const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignif
 const TONES = {
   up: "good", active: "good", recovered: "good", ok: "good", ready: "good", running: "good", stored: "good", completed: "good",
   down: "bad", unreachable: "bad", halted: "bad", blocked: "bad", stalled: "bad", stuck: "bad", failing: "bad", crashing: "bad", corrupt: "bad", suspended: "bad",
-  left: "neutral", local: "neutral", paused: "neutral", waiting: "neutral", delayed: "neutral", "not stored": "neutral",
+  left: "neutral", idle: "neutral", local: "neutral", paused: "neutral", waiting: "neutral", delayed: "neutral", "not stored": "neutral",
   "2xx": "good", "5xx": "bad",
 };
 

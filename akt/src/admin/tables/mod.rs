@@ -9,6 +9,8 @@ mod datacenters;
 mod dead_letters;
 #[cfg(feature = "persistence")]
 mod indexes;
+#[cfg(feature = "persistence")]
+mod jobs;
 pub(super) mod members;
 #[cfg(feature = "persistence")]
 mod projections;
@@ -38,6 +40,8 @@ pub(super) const TABLES: &[&Table] = &[
     &projections::PROJECTIONS,
     #[cfg(feature = "persistence")]
     &indexes::INDEXES,
+    #[cfg(feature = "persistence")]
+    &jobs::JOBS,
     #[cfg(feature = "persistence")]
     &stored::BACKLOG,
     #[cfg(feature = "persistence")]

@@ -24,6 +24,8 @@ use crate::persistence::data::dropped::{Activations, StoredFields, dropped_field
 use crate::persistence::data::schema::RunningSchema;
 use crate::persistence::data::schema::removal::DeclaredFields;
 use crate::persistence::data::{DataError, KindTypes, StoredEntity, StoredKind};
+use crate::persistence::jobs::JobProgress;
+use crate::persistence::journal::Journal;
 use crate::persistence::store::{EntityId, ListedEntity, unavailable};
 use crate::wire::KindId;
 
@@ -45,6 +47,16 @@ pub(crate) enum Command {
     Migrate,
     CountDropped,
     EraseDropped { is_forced: bool },
+}
+
+impl Command {
+    fn name(self) -> &'static str {
+        match self {
+            Self::Migrate => "migrate",
+            Self::CountDropped => "count-dropped",
+            Self::EraseDropped { .. } => "erase-dropped",
+        }
+    }
 }
 
 /// Where a command continues.
@@ -105,6 +117,8 @@ pub(crate) struct Pass<'a> {
     /// A value that lacks one of these fields counts as unmigrated.
     expected: DeclaredFields,
     marker: Option<KindId>,
+    /// The caller runs the steps, since it holds the cursor.
+    progress: JobProgress,
     pub(crate) report: Report,
     /// An earlier batch of the command, which had another `Pass`, has skipped a grain.
     pub(crate) follows_failure: bool,
@@ -138,6 +152,7 @@ impl<'a> Pass<'a> {
             command,
             expected,
             marker: marker(&*kind.types),
+            progress: Journal::of(&kind.system).jobs.start(command.name(), name),
             report: Report::default(),
             follows_failure: false,
         })
@@ -194,6 +209,7 @@ impl<'a> Pass<'a> {
                 task::yield_now().await;
             }
             self.report.grains += 1;
+            self.progress.add(1);
         }
         if page.next.is_none() {
             self.finish().await?;

@@ -18,9 +18,11 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 
 use super::deletion::RETIRED_UNTIL;
 use super::{DataError, StoredEntity, StoredKind, read};
+use crate::actor::StoreError;
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS};
 use crate::base::text::Sanitized;
 use crate::base::time;
+use crate::persistence::jobs::{self, Job, JobProgress};
 use crate::persistence::journal::polling::RowPoll;
 use crate::persistence::records::format::{self, ERASED_EPOCH, SWEEP_KIND as KIND};
 use crate::persistence::records::key_record::KeyRecord;
@@ -71,33 +73,51 @@ fn note_name(key: &[u8]) -> Bytes {
     RecordKind::SweepNote.name(&[key])
 }
 
+/// The sweeps of one kind on this node.
+struct Sweeps {
+    kind: StoredKind,
+    lifetime: Duration,
+    interval: Duration,
+    /// How long the next read may wait for others.
+    slack: Duration,
+    poll: RowPoll,
+}
+
+impl Job for Sweeps {
+    async fn step(&mut self, progress: &JobProgress) -> Result<(), StoreError> {
+        let slack = std::mem::take(&mut self.slack);
+        let page = self.kind.sweep_page(
+            millis(self.lifetime),
+            millis(self.interval),
+            slack,
+            &mut self.poll,
+            progress,
+        );
+        let has_more = page.await.map_err(|error| match error {
+            DataError::Store(error) => error,
+            error => format::rejected(error),
+        })?;
+        if !has_more {
+            let pause = (self.interval / 4).min(EXPIRY_POLL_INTERVAL);
+            self.slack = self.kind.journal.poll_slack().min(pause / 2);
+            progress.idle(time::sleep(pause - self.slack)).await;
+        }
+        Ok(())
+    }
+}
+
 impl StoredKind {
     /// Sweeps the kind until the future is dropped.
     pub(crate) async fn expire(self, lifetime: Duration) {
-        let interval = (lifetime / EXPIRY_SWEEPS).max(MIN_INTERVAL);
-        let mut slack = Duration::ZERO;
-        let mut poll = RowPoll::default();
-        loop {
-            match self
-                .sweep_page(
-                    millis(lifetime),
-                    millis(interval),
-                    std::mem::take(&mut slack),
-                    &mut poll,
-                )
-                .await
-            {
-                Ok(true) => continue,
-                Ok(false) => {}
-                Err(DataError::Store(error)) if error.is_transient() => {}
-                Err(error) => {
-                    tracing::warn!(kind = self.types.name(), error = %Sanitized(&error), "failed to expire entities");
-                }
-            }
-            let pause = (interval / 4).min(EXPIRY_POLL_INTERVAL);
-            slack = self.journal.poll_slack().min(pause / 2);
-            time::sleep(pause - slack).await;
-        }
+        let progress = self.journal.jobs.start("expired-grains", self.types.name());
+        let sweeps = Sweeps {
+            kind: self,
+            lifetime,
+            interval: (lifetime / EXPIRY_SWEEPS).max(MIN_INTERVAL),
+            slack: Duration::ZERO,
+            poll: RowPoll::default(),
+        };
+        jobs::run(sweeps, progress).await;
     }
 
     /// Handles the next page if a sweep is due. Returns `true` if this node should go on at once.
@@ -107,6 +127,7 @@ impl StoredKind {
         interval: u64,
         slack: Duration,
         poll: &mut RowPoll,
+        progress: &JobProgress,
     ) -> Result<bool, DataError> {
         let sweep = StoredEntity {
             kind: self.clone(),
@@ -122,6 +143,7 @@ impl StoredKind {
             return Ok(false);
         }
         let page = self.rows(&from).await?;
+        progress.add(page.items.len());
         let mut write = sweep.empty_write(&row);
         let mut expired = self.update_notes(page.items, lifetime, &mut write).await?;
         let mut removable: Vec<_> = expired.extract_if(.., |row| is_empty(row)).collect();

@@ -4,27 +4,17 @@
 //! An entity that writes such a record also writes a *task*: a due record of an entity of the kind
 //! [`KIND`], which is never activated. Any node may run a task, and running it twice does no harm.
 
-use std::pin::pin;
-use std::sync::Arc;
-use std::time::Duration;
-
 use bytes::Bytes;
-use futures_util::future::{join, select};
 
-use super::generations;
-use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, FAILED_CALL_RETENTION, STORE_PAGE};
-use crate::dispatch::task;
+use super::JobProgress;
+use crate::base::limits::{FAILED_CALL_RETENTION, STORE_PAGE};
 use crate::persistence::journal::Journal;
-use crate::persistence::journal::poll_timer::{PollTimer, time_until};
 use crate::persistence::keys::key_scan::{latest_key, remove_keys};
 use crate::persistence::records::format;
 use crate::persistence::records::key_record::Retention;
 use crate::persistence::records::record_kind::RecordKind;
-use crate::persistence::store::{
-    Claim, DueBy, EntityId, IndexedStore, Record, RecordId, bounded, millis, unix_millis,
-};
-use crate::persistence::{FailedCall, StoreError, StoreErrorKind};
-use crate::system::ActorSystem;
+use crate::persistence::store::{DueBy, EntityId, IndexedStore, Record, RecordId, bounded, millis};
+use crate::persistence::{FailedCall, Store, StoreError, StoreErrorKind};
 
 /// The key of such an entity is the kind whose records it cleans up.
 const KIND: &str = format::EXPIRY_KIND;
@@ -165,72 +155,36 @@ pub(crate) async fn failed_calls(
     Ok(calls)
 }
 
-impl Journal {
-    /// Runs due tasks in the background until `system` terminates. Later calls do nothing.
-    pub(crate) fn start_expiry(self: &Arc<Self>, system: &ActorSystem) {
-        self.expiry.call_once(|| {
-            let journal = Arc::clone(self);
-            let runtime = system.runtime();
-            let system = system.clone();
-            task::spawn_on(runtime, async move {
-                // A large collection takes long to delete, so it must not hold up the other tasks.
-                let tasks = Box::pin(join(
-                    run(&journal, &system),
-                    generations::run(&journal, &system),
-                ));
-                select(pin!(system.terminated()), tasks).await;
-            });
-        });
-    }
-}
-
-async fn run(journal: &Journal, system: &ActorSystem) {
-    let mut timer = PollTimer::default();
-    let mut idle_time = Duration::ZERO;
+/// Runs the tasks of `kind` that are due.
+pub(super) async fn run_due(
+    store: &dyn Store,
+    kind: Bytes,
+    now: u64,
+    progress: &JobProgress,
+) -> Result<(), StoreError> {
+    let entity = EntityId::new(KIND, kind.clone());
+    let due = DueBy { entity, now };
+    let mut previous = Vec::new();
+    let mut has_cleared_entries = false;
     loop {
-        timer.wait(journal, EXPIRY_POLL_INTERVAL, idle_time).await;
-        let result = run_due(journal, unix_millis(system.wall_time())).await;
-        // A failed task stays in the store, and is claimed again.
-        idle_time = result.unwrap_or_else(|error| {
-            tracing::debug!(%error, "failed to delete expired records");
-            Duration::ZERO
-        });
-    }
-}
-
-/// Returns the time until the next task is due.
-async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
-    let store = &*journal.connect().await?.store;
-    let until = now + millis(EXPIRY_CLAIM);
-    let claim = Claim::new(KIND, now, until, STORE_PAGE);
-    let claimed = journal.poll_claim(journal.poll_slack(), claim).await?;
-    let mut kinds = claimed.keys;
-    kinds.sort();
-    kinds.dedup();
-    for kind in kinds {
-        let entity = EntityId::new(KIND, kind.clone());
-        let due = DueBy { entity, now };
-        let mut previous = Vec::new();
-        let mut has_cleared_entries = false;
-        loop {
-            let tasks = bounded(store.due_in_order(vec![due.clone()], STORE_PAGE)).await?;
-            // The same page again means that its tasks cannot be deleted now.
-            if tasks.is_empty() || tasks == previous {
-                break;
-            }
-            run_tasks(store, &tasks, now).await?;
-            has_cleared_entries |= tasks
-                .iter()
-                .any(|task| RecordKind::SuspendedCleanup.matches(&task.name));
-            previous = tasks;
+        let tasks = bounded(store.due_in_order(vec![due.clone()], STORE_PAGE)).await?;
+        // The same page again means that its tasks cannot be deleted now.
+        if tasks.is_empty() || tasks == previous {
+            break;
         }
-        // This follows the removal of the tasks, so an entry that it misses still has one. After a
-        // crash in between, the kind's next task covers the entries.
-        if has_cleared_entries {
-            delete_cleared(store, &EntityId::new(format::SUSPENDED_SAGAS_KIND, kind)).await?;
-        }
+        run_tasks(store, &tasks, now).await?;
+        progress.add(tasks.len());
+        has_cleared_entries |= tasks
+            .iter()
+            .any(|task| RecordKind::SuspendedCleanup.matches(&task.name));
+        previous = tasks;
     }
-    Ok(time_until(claimed.next, now))
+    // This follows the removal of the tasks, so an entry that it misses still has one. After a
+    // crash in between, the kind's next task covers the entries.
+    if has_cleared_entries {
+        delete_cleared(store, &EntityId::new(format::SUSPENDED_SAGAS_KIND, kind)).await?;
+    }
+    Ok(())
 }
 
 /// The data of an entry that may be deleted. Every release lists a saga with other data, so `remove`

@@ -8,21 +8,16 @@
 //! it, any number of times. These tasks have a kind of their own.
 
 use std::mem::take;
-use std::time::Duration;
 
 use bytes::Bytes;
 
-use crate::base::limits::{EXPIRY_CLAIM, EXPIRY_POLL_INTERVAL, STORE_PAGE};
-use crate::persistence::journal::Journal;
-use crate::persistence::journal::poll_timer::{PollTimer, time_until};
+use super::JobProgress;
 use crate::persistence::records::format::GENERATIONS_KIND as KIND;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{
-    Claim, ENTRY_PREFIX, EntityId, EntryStore, PageLimit, RangeRemoval, Record, RecordRange,
-    bounded, millis, unix_millis,
+    ENTRY_PREFIX, EntityId, EntryStore, PageLimit, RangeRemoval, Record, RecordRange, bounded,
 };
 use crate::persistence::{Store, StoreError};
-use crate::system::ActorSystem;
 
 /// The length of a generation's prefix: [`ENTRY_PREFIX`] and an ID.
 pub(crate) const PREFIX_BYTES: usize = 17;
@@ -90,50 +85,30 @@ pub(in crate::persistence) async fn deletion_tasks(
     Ok(tasks)
 }
 
-/// Runs due tasks until the future is dropped.
-pub(in crate::persistence) async fn run(journal: &Journal, system: &ActorSystem) {
-    let mut timer = PollTimer::default();
-    let mut idle_time = Duration::ZERO;
-    loop {
-        timer.wait(journal, EXPIRY_POLL_INTERVAL, idle_time).await;
-        let result = run_due(journal, unix_millis(system.wall_time())).await;
-        // A failed task stays in the store, and is claimed again.
-        idle_time = result.unwrap_or_else(|error| {
-            tracing::debug!(%error, "failed to delete the entries of cleared collections");
-            Duration::ZERO
-        });
-    }
-}
-
-/// Returns the time until the next task is due.
-async fn run_due(journal: &Journal, now: u64) -> Result<Duration, StoreError> {
-    // Only names matter here, and they are not encrypted.
-    let store = &*journal.connect().await?.unencrypted;
-
-    let claim = Claim::new(KIND, now, now + millis(EXPIRY_CLAIM), STORE_PAGE);
-    let claimed = journal.poll_claim(journal.poll_slack(), claim).await?;
-    let mut kinds = claimed.keys;
-    kinds.sort();
-    kinds.dedup();
-    for kind in kinds {
-        // A single pass keeps a kind that adds tasks all the time from holding up the others.
-        let mut next = Some(RecordRange::with_prefix(
-            EntityId::new(KIND, kind),
-            &[RecordKind::GenerationCleanup.prefix()],
-        ));
-        while let Some(range) = next {
-            let tasks = bounded(store.range(range.clone())).await?;
-            next = range.after(&tasks);
-            let mut batch = Batch::default();
-            for task in &tasks.records {
-                batch.add(store, task).await?;
-            }
-            batch.commit(store).await?;
-            // The tasks go last, so that a crash cannot leave entries without one.
-            bounded(store.remove(tasks.records)).await?;
+/// Runs the tasks of `kind`.
+pub(super) async fn run_due(
+    store: &dyn Store,
+    kind: Bytes,
+    progress: &JobProgress,
+) -> Result<(), StoreError> {
+    // A single pass keeps a kind that adds tasks all the time from holding up the others.
+    let mut next = Some(RecordRange::with_prefix(
+        EntityId::new(KIND, kind),
+        &[RecordKind::GenerationCleanup.prefix()],
+    ));
+    while let Some(range) = next {
+        let tasks = bounded(store.range(range.clone())).await?;
+        next = range.after(&tasks);
+        let mut batch = Batch::default();
+        for task in &tasks.records {
+            batch.add(store, task).await?;
         }
+        batch.commit(store).await?;
+        progress.add(tasks.records.len());
+        // The tasks go last, so that a crash cannot leave entries without one.
+        bounded(store.remove(tasks.records)).await?;
     }
-    Ok(time_until(claimed.next, now))
+    Ok(())
 }
 
 /// Deletions that share a commit, so that a small generation does not cost one of its own.

@@ -22,6 +22,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::select;
 
+use super::{Job, JobProgress};
 use crate::base::limits::{EXPIRY_POLL_INTERVAL, EXPIRY_SWEEPS, IDEMPOTENCY_MAX_AGE, STORE_PAGE};
 use crate::base::text::Sanitized;
 use crate::base::time;
@@ -127,26 +128,16 @@ impl KeySweep {
     }
 
     /// Sweeps the kind until the future is dropped.
-    pub(crate) async fn run(mut self) {
-        let kind = Arc::clone(&self.kind);
-        let pause = (self.interval() / 4).min(MAX_PAUSE);
+    pub(crate) async fn run(self) {
+        let progress = self.journal.jobs.start("old-keys", &self.kind);
         // A starting node has more urgent work for the store.
-        time::sleep(pause.min(EXPIRY_POLL_INTERVAL)).await;
-        loop {
-            match self.sweep_page().await {
-                Ok(true) => continue,
-                Ok(false) => {}
-                Err(error) if error.is_transient() => {}
-                Err(error) => {
-                    tracing::warn!(%kind, error = %Sanitized(&error), "failed to delete old idempotency keys");
-                }
-            }
-            let count = std::mem::take(&mut self.deleted);
-            if count > 0 {
-                tracing::info!(%kind, count, "deleted idempotency keys that reached their maximum age");
-            }
-            time::sleep(pause).await;
-        }
+        let delay = self.pause().min(EXPIRY_POLL_INTERVAL);
+        progress.idle(time::sleep(delay)).await;
+        super::run(self, progress).await;
+    }
+
+    fn pause(&self) -> Duration {
+        (self.interval() / 4).min(MAX_PAUSE)
     }
 
     fn interval(&self) -> Duration {
@@ -154,7 +145,7 @@ impl KeySweep {
     }
 
     /// Handles the next page if a sweep is due. Returns `true` if this node should go on at once.
-    async fn sweep_page(&mut self) -> Result<bool, StoreError> {
+    async fn sweep_page(&mut self, job: &JobProgress) -> Result<bool, StoreError> {
         let journal = Arc::clone(&self.journal);
         let connection = journal.connect().await?;
         let store = &*connection.store;
@@ -183,6 +174,8 @@ impl KeySweep {
             let entity = EntityId::new(Arc::clone(&self.kind), listed.key.clone());
             self.sweep_entity(store, &entity, &progress, now).await?;
         }
+
+        job.add(page.len());
 
         let last = page.get(STORE_PAGE - 1);
         // Appending a zero gives the smallest key after it.
@@ -220,6 +213,19 @@ impl KeySweep {
                     "failed to delete the old idempotency keys of an entity"
                 );
             }
+        }
+        Ok(())
+    }
+}
+
+impl Job for KeySweep {
+    async fn step(&mut self, progress: &JobProgress) -> Result<(), StoreError> {
+        if !self.sweep_page(progress).await? {
+            let count = std::mem::take(&mut self.deleted);
+            if count > 0 {
+                tracing::info!(kind = %self.kind, count, "deleted idempotency keys that reached their maximum age");
+            }
+            progress.idle(time::sleep(self.pause())).await;
         }
         Ok(())
     }

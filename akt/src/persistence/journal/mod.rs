@@ -23,6 +23,7 @@ use tokio::sync::{Notify, OnceCell, Semaphore};
 use super::entity::transaction::{CommitQueue, Part, Resolution};
 use super::identity::actor_fields::RecordedTypes;
 use super::identity::actor_names::RenameChecks;
+use super::jobs::progress::Jobs;
 use super::journal::batch::{Batcher, Concurrency};
 use super::journal::epochs::{Raises, raise_all};
 use super::journal::polling::Poller;
@@ -59,6 +60,7 @@ pub(crate) struct Journal {
     pub(crate) grains: OnceLock<Arc<dyn DurableGrains>>,
     /// Beats whenever the store has accepted a write.
     pub(crate) pulse: Arc<Pulse>,
+    pub(crate) jobs: Jobs,
     /// Starts the task that deletes expired records.
     pub(super) expiry: Once,
     /// The types of durable actors whose [key sweeps](super::jobs::key_sweep) have started.
@@ -192,6 +194,7 @@ impl Journal {
                 commit_queue: CommitQueue::default(),
                 grains: OnceLock::new(),
                 pulse: Arc::default(),
+                jobs: Jobs::default(),
                 expiry: Once::new(),
                 swept_actors: RwLock::default(),
                 restore_detector: RestoreDetector::default(),

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::{HostedIndex, IndexProblem};
 use crate::actor::StoreError;
 use crate::persistence::data::DataError;
+use crate::persistence::jobs::JobProgress;
 use crate::persistence::store::{
     FillOutcome, FillValue, IndexFill, ListedEntity, StoredIndex, bounded, unavailable,
 };
@@ -89,9 +90,10 @@ impl<'a> Build<'a> {
             .is_some_and(|builder| builder != self.index.builder)
     }
 
-    pub(super) async fn advance(mut self) -> Result<Step, StoreError> {
+    /// A build that runs before the start of its node has no `job`.
+    pub(super) async fn advance(mut self, job: Option<&JobProgress>) -> Result<Step, StoreError> {
         if let Some(from) = self.progress.next.take() {
-            return self.scan_page(from).await;
+            return self.scan_page(from, job).await;
         }
         if !self.progress.failed.is_empty() {
             return self.retry_failed().await;
@@ -116,10 +118,17 @@ impl<'a> Build<'a> {
         Ok(Step::Complete)
     }
 
-    async fn scan_page(&mut self, from: Bytes) -> Result<Step, StoreError> {
+    async fn scan_page(
+        &mut self,
+        from: Bytes,
+        job: Option<&JobProgress>,
+    ) -> Result<Step, StoreError> {
         let mut page = self.index.kind.rows(&from).await?;
         page.items.retain(ListedEntity::exists);
         let keys: Vec<_> = page.items.into_iter().map(|row| row.key).collect();
+        if let Some(job) = job {
+            job.add(keys.len());
+        }
         if !self.progress.is_rescan {
             self.progress.grains += keys.len() as u64;
         }

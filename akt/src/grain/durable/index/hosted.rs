@@ -188,7 +188,7 @@ impl HostedIndex {
                 let grains = build.grains();
                 // The problems are found anew, so that a fix shows at once and on every node.
                 if !build.is_scanning()
-                    && let Step::Blocked(problems) = Box::pin(build.advance()).await?
+                    && let Step::Blocked(problems) = Box::pin(build.advance(None)).await?
                 {
                     return Ok(IndexStatus::Blocked(problems));
                 }

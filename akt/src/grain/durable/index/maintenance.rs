@@ -7,6 +7,7 @@
 //! Hosts announce their indexes as markers, which route queries and decide when to rebuild or drop an index.
 
 use std::collections::VecDeque;
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,13 +18,14 @@ use super::proto::marker;
 use super::{HostedIndex, IndexProblem, route, verify};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
-use crate::base::limits::{STORE_RETRY, STORE_TIMEOUT};
+use crate::base::limits::STORE_RETRY;
 use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task::{self, JoinHandle};
 use crate::grain::handoff::{Coordinator, ViewEpoch};
 use crate::grain::kind::Registration;
 use crate::grain::service::Service;
+use crate::persistence::jobs::{self, Job, JobProgress};
 use crate::persistence::journal::Journal;
 use crate::persistence::store::{IndexId, IndexState, bounded};
 use crate::system::ActorSystem;
@@ -48,8 +50,6 @@ const DROP_PAGE: usize = 1000;
 
 /// Beginning a build briefly blocks writers, and one outside the cluster may keep making the index stale.
 const REBUILD_BACKOFF: Backoff = Backoff::exponential(STORE_RETRY, Duration::from_mins(1));
-
-const ERROR_BACKOFF: Backoff = Backoff::exponential(STORE_RETRY, STORE_TIMEOUT);
 
 /// Creates the indexes and builds the small ones. What is left continues after the start.
 pub(in crate::grain) async fn build_before_start(
@@ -79,7 +79,7 @@ pub(in crate::grain) async fn build_before_start(
             let Some(stored) = stored.filter(|it| it.state == IndexState::Building) else {
                 continue;
             };
-            let step = Box::pin(Build::resume(index, stored).advance()).await;
+            let step = Box::pin(Build::resume(index, stored).advance(None)).await;
             if matches!(step, Ok(Step::Advanced)) {
                 unfinished.push_back(index);
             }
@@ -162,34 +162,27 @@ struct Maintainer {
     needs_sample: bool,
 }
 
-impl Maintainer {
-    async fn run(mut self) {
-        if self.index.verified().await.is_err() {
-            return;
+impl Job for Maintainer {
+    async fn step(&mut self, progress: &JobProgress) -> Result<(), StoreError> {
+        if !self.index.create().await? {
+            // The store has no indexes.
+            progress.idle(pending::<()>()).await;
         }
-        let mut delays = ERROR_BACKOFF.delays();
-        loop {
-            let result = match self.index.create().await {
-                Ok(true) => Box::pin(self.check()).await,
-                Ok(false) => return,
-                Err(error) => Err(error),
-            };
-            if let Err(error) = result {
-                // An outage is reported elsewhere.
-                if !error.is_transient() {
-                    let index = &self.index;
-                    tracing::warn!(kind = &*index.id.kind, index = index.spec.name, error = %Sanitized(&error), "failed to build an index");
-                }
-                time::sleep(delays.advance()).await;
-            } else {
-                delays.reset();
-                task::yield_now().await;
-            }
+        self.check(progress).await
+    }
+}
+
+impl Maintainer {
+    async fn run(self) {
+        if self.index.verified().await.is_ok() {
+            let subject = format!("{}.{}", self.index.id.kind, self.index.spec.name);
+            let journal = Journal::of(&self.index.kind.system);
+            jobs::run(self, journal.jobs.start("index-build", &subject)).await;
         }
     }
 
     /// Acts on the stored state of the index, and returns when that should be read again.
-    async fn check(&mut self) -> Result<(), StoreError> {
+    async fn check(&mut self, progress: &JobProgress) -> Result<(), StoreError> {
         let index = Arc::clone(&self.index);
         let epoch = self.service.coordinator().view().epoch;
         if std::mem::replace(&mut self.epoch, epoch) != epoch {
@@ -207,25 +200,29 @@ impl Maintainer {
                 if self.needs_sample {
                     return Box::pin(self.check_sample()).await;
                 }
-                self.triggered(restores).await;
+                progress.idle(self.triggered(restores)).await;
             }
             IndexState::Stale if index.is_maintained(self.service.coordinator()) => {
                 self.begin_build().await?;
             }
             IndexState::Stale => {
                 self.pause().await;
-                self.triggered(restores).await;
+                progress.idle(self.triggered(restores)).await;
             }
             IndexState::Building => {
                 let has_moved = self.last_cursor != stored.cursor;
                 self.last_cursor = stored.cursor.clone();
                 let build = Build::resume(&index, stored);
                 if has_moved && build.is_run_elsewhere() {
-                    time::sleep(TAKEOVER_DELAY).await;
-                } else if let Step::Blocked(problems) = Box::pin(build.advance()).await? {
+                    progress.idle(time::sleep(TAKEOVER_DELAY)).await;
+                } else if let Step::Blocked(problems) =
+                    Box::pin(build.advance(Some(progress))).await?
+                {
                     self.log(problems);
                     self.pause().await;
-                    time::within(BLOCKED_RETRY, self.triggered(restores)).await;
+                    progress
+                        .idle(time::within(BLOCKED_RETRY, self.triggered(restores)))
+                        .await;
                 }
             }
         }
