@@ -6,6 +6,7 @@
 //! | File | Checks |
 //! |---|---|
 //! | `layers.rs` | Imports follow the layer table in `akt/src/lib.rs` |
+//! | `folders.rs` | Each folder of `persistence` and `grain` keeps its rule |
 //! | `cycles.rs` | The files of `admin` have no import cycle |
 //! | `headers.rs` | Every file has a `//!` header |
 //! | `restrictions.rs` | `unsafe` only in listed files; no I/O in `proto` |
@@ -27,6 +28,7 @@ mod codes;
 mod contracts;
 mod cycles;
 mod docs;
+mod folders;
 mod headers;
 mod layers;
 mod leftovers;
