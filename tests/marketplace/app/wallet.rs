@@ -21,7 +21,7 @@ pub const TICKS: u32 = 3;
 pub const GUEST_UNTIL: &str = "guest_until";
 
 #[message(codec = json)]
-#[derive(Debug, Clone, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct Memo {
     pub text: String,
     /// The first release does not have this field.
