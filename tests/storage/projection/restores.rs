@@ -61,7 +61,7 @@ async fn check_lost_position(source: fn(MemoryStore) -> StoreSource) {
             assert_eq!(log.matches(REBUILD).count(), 1, "after {delay} ms: {log}");
         }
 
-        // Without `InspectableStore`, only a failed write makes the grain reload.
+        // If the grain has not noticed the restore yet, a failed write makes it reload.
         let account = node.grain::<Account>("a".to_owned());
         if account.emit(vec![Change::Deposited(3)]).await.is_err() {
             pass(secs(30)).await;

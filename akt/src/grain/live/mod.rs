@@ -6,7 +6,7 @@
 //!
 //! # Protocol
 //!
-//! 1. A subscription is a call to a reserved method, so it is routed and authorized like any other.
+//! 1. A subscription is a call of the kind `Subscribe`, so it is routed and authorized like any other.
 //!    The grain's node records it outside the activation, in a *session* with the subscriber's node.
 //! 2. That node long-polls the session, which also renews its lease. The subscriptions of one session
 //!    to one method of a grain form a *feed*, so that a notice or a value crosses the network once.
@@ -14,8 +14,8 @@
 //!    or a refusal by the call hook. Its holder subscribes again, and only that attempt can fail it.
 //!    So a refusal in a step that is later aborted ends nothing. Only the subscriptions to a deleted
 //!    grain end without such an attempt.
-//! 4. A view reads after it has subscribed and after each notice, with an ordinary call.
-//!    Subscriptions and reads are marked, so that the grain's cell can tell them from other calls.
+//! 4. A view reads after it has subscribed and after each notice, with a call to its handler.
+//!    Such a read has the kind `ViewRead`, so that the grain's cell can tell it from other calls.
 
 mod broadcast;
 mod inbox;

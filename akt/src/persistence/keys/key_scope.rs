@@ -3,7 +3,7 @@
 //! The entity does this when it opens a call, so it holds for every way in. A caller's key is stored under a
 //! hash of the caller and the key. The service's key is stored as it is, and so is that of a call of unknown
 //! origin, such as one from `main`. Unknown callers cannot be told apart, and a program must find its keys again
-//! when it moves a call into a handler or `as_service`. A call hook runs before a key is looked up.
+//! when it moves a call into a handler or `as_service`. A call hook runs before the call is opened.
 //!
 //! akt 0.1 stored every key as it is, and recorded no [`Owner`]. Such a record may belong to any caller who
 //! gives its key, so the call does not run again, but it gets the reply only if the record is

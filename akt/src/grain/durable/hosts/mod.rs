@@ -4,7 +4,7 @@
 //! heartbeats only while the list has a node that is not a member, so an idle cluster writes nothing.
 //!
 //! A record of another cluster may be left from a crash. It is enough to make strict grains check the
-//! store (`persistence::sharing`), but only its heartbeats are reported, and can
+//! store (`persistence::journal::sharing`), but only its heartbeats are reported, and can
 //! [refuse a start](exclusion).
 //!
 //! A node removes its record when it shuts down. Any node removes one that is not a member's and has

@@ -73,7 +73,7 @@ pub(super) async fn complete_and_write(
     mut submission: Submission,
     sharing: Sharing,
 ) -> Result<(), StoreError> {
-    // See `persistence::epochs` for who may defer the commit of an epoch.
+    // See `persistence::journal::epochs` for who may defer the commit of an epoch.
     let may_defer = entity.actor.base().owner().is_some() && !entity.is_strict();
     let creation = if may_defer {
         LogSync::Deferred
