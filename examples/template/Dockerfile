@@ -9,7 +9,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry,sharing=locked \
     --mount=type=cache,id=akt-service,target=/cache,sharing=locked \
     if ! diff -rq /src/akt /cache/akt >/dev/null 2>&1; then rm -rf /cache/akt && cp -r /src/akt /cache; fi \
     && rm -rf /cache/service && cp -r /src/service /cache && cd /cache/service \
-    && cargo build --release --target-dir /cache/target \
+    && cargo build --release --no-default-features --target-dir /cache/target \
     && cp /cache/target/release/service /usr/local/bin/
 
 FROM debian:bookworm-slim
