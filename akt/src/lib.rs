@@ -90,6 +90,25 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
 // Labels each item in the API reference with the features that it needs.
 #![cfg_attr(docsrs, feature(doc_cfg))]
+// A lower layer has items that only a feature of a higher one uses. The build with all features finds dead code.
+#![cfg_attr(
+    not(all(
+        feature = "cli",
+        feature = "consul",
+        feature = "dashboard",
+        feature = "dns",
+        feature = "etcd",
+        feature = "full",
+        feature = "http",
+        feature = "kafka",
+        feature = "kubernetes",
+        feature = "mdns",
+        feature = "nats",
+        feature = "opentelemetry",
+        feature = "sqlite"
+    )),
+    allow(dead_code)
+)]
 
 #[cfg(feature = "macros")]
 pub use akt_macros::{GrainKey, actor, grain, handler, handlers, main, message, on, protocol};

@@ -374,13 +374,11 @@ impl<E> AskError<E> {
     }
 
     /// Returns `true` if the handler has returned an error with the status 500 or 503.
-    #[cfg(feature = "persistence")]
     pub(crate) fn is_handler_failure(&self) -> bool {
         matches!(self, Self::Unavailable(_) | Self::Internal(_))
     }
 
     /// Returns `true` if the host does not know an argument that the call sets.
-    #[cfg(feature = "persistence")]
     pub(crate) fn is_unknown_argument(&self) -> bool {
         matches!(self, Self::NotSent(SendFault::UnknownArgument(_)))
     }

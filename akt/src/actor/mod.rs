@@ -39,15 +39,10 @@ pub(crate) mod remoting;
 pub(crate) mod reply;
 mod report;
 pub(crate) mod spawn;
-#[cfg(feature = "persistence")]
-pub(crate) mod step;
-#[cfg(not(feature = "persistence"))]
-#[path = "without_persistence.rs"]
 pub(crate) mod step;
 mod store_error;
 pub(crate) mod stream;
 mod traits;
-#[cfg(any(feature = "crdt", feature = "persistence", feature = "pubsub"))]
 mod type_name;
 pub(crate) mod undo;
 
@@ -106,7 +101,6 @@ pub(crate) use spawn::naming::{Declared, declare};
 pub use spawn::reactivation::Reactivated;
 pub use spawn::{Factory, Once, Source, Spawn, Spawning};
 pub use spawn::{SpawnOf, Spawned};
-#[cfg(feature = "persistence")]
 pub use store_error::StoreFeature;
 pub use store_error::{StoreError, StoreErrorKind};
 #[cfg(feature = "remote")]
@@ -196,6 +190,5 @@ pub use self::{
     reply::ReplyPort,
 };
 
-#[cfg(feature = "persistence")]
 #[doc(hidden)]
 pub use step::{StoredSchema, StoredState};

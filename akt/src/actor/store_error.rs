@@ -19,20 +19,14 @@ pub struct StoreError {
 
 /// A case that akt handles differently from the other errors of its kind.
 #[derive(Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(
-    not(feature = "persistence"),
-    allow(dead_code, reason = "only stores report all of them")
-)]
 enum Reason {
     TooLarge,
     InvalidIdempotencyKey,
     Locked,
-    #[cfg(feature = "persistence")]
     Unsupported(StoreFeature),
 }
 
 /// A part of the store contract that a store may lack. See [`StoreError::unsupported`].
-#[cfg(feature = "persistence")]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum StoreFeature {
@@ -104,7 +98,6 @@ impl StoreError {
     }
 
     /// Creates the error for a value that exceeds a size limit. HTTP callers see `detail`.
-    #[cfg(any(feature = "persistence", feature = "remote"))]
     pub(crate) fn too_large(detail: impl fmt::Display) -> Self {
         Self {
             reason: Some(Reason::TooLarge),
@@ -118,7 +111,6 @@ impl StoreError {
     }
 
     /// Creates the error for an idempotency key of the wrong length. HTTP callers see `detail`.
-    #[cfg(feature = "persistence")]
     pub(crate) fn invalid_idempotency_key(detail: impl fmt::Display) -> Self {
         Self {
             reason: Some(Reason::InvalidIdempotencyKey),
@@ -132,7 +124,6 @@ impl StoreError {
     }
 
     /// Creates the error of an operation that has stopped waiting for a lock, and can be repeated.
-    #[cfg(feature = "persistence")]
     pub(crate) fn locked() -> Self {
         let detail = "another transaction has locked a row that this operation needs";
         Self {
@@ -141,13 +132,11 @@ impl StoreError {
         }
     }
 
-    #[cfg(feature = "persistence")]
     pub(crate) fn is_locked(&self) -> bool {
         self.kind == StoreErrorKind::Unavailable && self.reason == Some(Reason::Locked)
     }
 
     /// Creates the error of a store that lacks `feature`. Its kind is [`Config`](StoreErrorKind::Config).
-    #[cfg(feature = "persistence")]
     #[must_use]
     pub fn unsupported(feature: StoreFeature) -> Self {
         let detail = match feature {
@@ -165,7 +154,6 @@ impl StoreError {
     }
 
     /// Returns the feature that the store [lacks](Self::unsupported). Other nodes receive only the text.
-    #[cfg(feature = "persistence")]
     #[must_use]
     pub fn unsupported_feature(&self) -> Option<StoreFeature> {
         match self.reason {
@@ -194,10 +182,6 @@ impl StoreError {
     }
 
     /// Returns this error with another text, and the same source.
-    #[cfg_attr(
-        not(feature = "persistence"),
-        allow(dead_code, reason = "only stores add context")
-    )]
     pub(crate) fn with_detail(&self, detail: impl fmt::Display) -> Self {
         let cause = self.details.cause.clone();
         Self {
@@ -206,7 +190,6 @@ impl StoreError {
         }
     }
 
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn with_kind(self, kind: StoreErrorKind) -> Self {
         Self { kind, ..self }
     }
@@ -248,7 +231,6 @@ impl StoreError {
     }
 
     /// Returns `true` if only a unique value was refused, so that the writer's activation is still valid.
-    #[cfg(feature = "persistence")]
     pub(crate) fn is_refused_claim(&self) -> bool {
         matches!(
             self.kind,
@@ -261,7 +243,6 @@ impl StoreError {
     }
 
     /// Returns this error as it applies to a change that was never sent to the store.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn unwritten(mut self) -> Self {
         if self.may_have_written() {
             self.kind = StoreErrorKind::Unavailable;
@@ -317,7 +298,6 @@ impl Error for StoreError {
 }
 
 #[cfg(test)]
-#[cfg(feature = "persistence")]
 mod tests {
     use super::StoreError;
 

@@ -8,19 +8,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 pub(crate) struct UndoFlag(Option<Arc<AtomicBool>>);
 
 impl UndoFlag {
-    #[cfg(feature = "persistence")]
     pub(crate) fn settable() -> Self {
         Self(Some(Arc::default()))
     }
 
-    #[cfg(feature = "persistence")]
     pub(crate) fn set(&self) {
         if let Some(flag) = &self.0 {
             flag.store(true, Ordering::Release);
         }
     }
 
-    #[cfg(feature = "persistence")]
     pub(crate) fn is_settable(&self) -> bool {
         self.0.is_some()
     }

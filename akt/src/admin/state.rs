@@ -31,7 +31,6 @@ pub(super) type QueryHandler = fn(Arc<State>, Query) -> BoxFuture<'static, ApiRe
 pub(super) struct State {
     pub(super) system: ActorSystem,
     pub(super) token: Token,
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(super) data_tokens: DataTokens,
     pub(super) metrics: Metrics,
     /// Set once the node has joined.

@@ -44,7 +44,6 @@ impl Token {
 }
 
 /// The tokens of the routes that read and change stored data. The admin token opens none of them.
-#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 pub(super) struct DataTokens {
     pub(super) read: Option<Token>,
     pub(super) write: Option<Token>,

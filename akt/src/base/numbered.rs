@@ -58,7 +58,6 @@ impl<T> Numbered<T> {
     }
 
     /// Returns the keys above `number`, in order.
-    #[cfg(any(feature = "cluster", feature = "persistence"))]
     pub(crate) fn numbers_after(&self, number: u64) -> Vec<u64> {
         self.places
             .0
@@ -78,7 +77,6 @@ impl<T> Numbered<T> {
     }
 
     /// In any order.
-    #[cfg(feature = "persistence")]
     pub(crate) fn into_values(self) -> impl Iterator<Item = T> {
         self.values.into_iter().map(|(_, value)| value)
     }

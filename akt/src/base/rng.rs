@@ -9,16 +9,8 @@ thread_local! {
 }
 
 /// Lets [`Rng::fresh`] draw from a seed on this thread, until it is dropped.
-#[cfg_attr(
-    not(feature = "testkit"),
-    allow(dead_code, reason = "only tests of the test kit give a seed")
-)]
 pub(crate) struct Given(Option<Rng>);
 
-#[cfg_attr(
-    not(feature = "testkit"),
-    allow(dead_code, reason = "only tests of the test kit give a seed")
-)]
 impl Given {
     pub(crate) fn seed(seed: u64) -> Self {
         Self(GIVEN.replace(Some(Rng::seeded(seed))))

@@ -98,10 +98,6 @@ pub(crate) struct Dispatcher {
     handle: Handle,
     count: usize,
     /// The scheduling order, if the dispatcher is seeded.
-    #[cfg_attr(
-        not(feature = "testkit"),
-        allow(dead_code, reason = "only the test kit looks into it")
-    )]
     order: Option<Arc<Order>>,
 }
 

@@ -1,10 +1,6 @@
 //! Integrations with third-party crates and services.
 
 #[cfg(feature = "__client")]
-#[cfg_attr(
-    not(any(feature = "consul", feature = "etcd", feature = "kubernetes")),
-    allow(dead_code, reason = "OTLP needs only the TLS settings")
-)]
 mod client;
 #[cfg(feature = "consul")]
 pub mod consul;
@@ -23,10 +19,6 @@ pub mod nats;
 #[cfg(feature = "opentelemetry")]
 pub mod otlp;
 #[cfg(any(feature = "__client", feature = "dns", feature = "mdns"))]
-#[cfg_attr(
-    not(any(feature = "consul", feature = "etcd", feature = "kubernetes")),
-    allow(dead_code, reason = "OTLP needs only the TLS settings")
-)]
 mod provider;
 #[cfg(feature = "persistence")]
 pub mod redb;

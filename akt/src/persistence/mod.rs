@@ -38,9 +38,6 @@
 //! | inject faults in tests | [`MemoryStore`] |
 //! | write a store | [`store`] |
 
-// Reminders and durable sends are delivered by the grain service.
-#![cfg_attr(not(feature = "cluster"), allow(dead_code))]
-
 mod backends;
 pub(crate) mod backfill;
 pub mod backup;

@@ -1,7 +1,5 @@
 //! Registers projections in the store, and starts and stops a system's runners.
 
-#![cfg_attr(not(feature = "metrics"), allow(dead_code))]
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -45,7 +45,6 @@ pub struct RemoteBuilder {
 pub(crate) struct Hooks {
     pub(super) authorize: Box<Authorize>,
     pub(super) authorize_call: Option<Box<CallPolicy>>,
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(super) allows_unchecked_calls: bool,
     /// Set while another member has a policy that this node lacks.
     pub(super) lacks_call_policy: Arc<std::sync::atomic::AtomicBool>,

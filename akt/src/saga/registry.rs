@@ -21,7 +21,6 @@ type Signal = fn(&ActorSystem, String, &str, Payload) -> Ask<(), SignalError>;
 
 /// One kind, without its types.
 #[derive(Clone, Copy)]
-#[cfg_attr(not(feature = "admin"), allow(dead_code))]
 pub(crate) struct ErasedKind {
     pub(super) name: &'static str,
     pub(super) has_status_index: bool,

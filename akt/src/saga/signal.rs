@@ -20,7 +20,6 @@ pub trait SagaSignal: Schema {
 
 /// An entry of [`Saga::SIGNALS`](super::Saga::SIGNALS).
 #[derive(Debug, Clone, Copy)]
-#[cfg_attr(not(feature = "admin"), allow(dead_code))]
 pub struct SignalType {
     pub(super) name: &'static str,
     pub(super) wire_type: fn() -> WireType,

@@ -1,10 +1,5 @@
 //! Finds the system in which references are serialized and deserialized.
 
-#![cfg_attr(
-    not(all(feature = "remote", feature = "persistence")),
-    allow(dead_code)
-)]
-
 use std::any::Any;
 use std::cell::RefCell;
 use std::time::SystemTime;

@@ -1,7 +1,5 @@
 //! The system's side of metrics collection: its meter, and access to the state of its subsystems.
 
-#![cfg_attr(not(feature = "metrics"), allow(dead_code))]
-
 use std::sync::{Arc, OnceLock, Weak};
 
 use parking_lot::Mutex;

@@ -27,10 +27,6 @@ impl ActorSystem {
     ///
     /// Subjects are never forgotten, so they must be names from the program, and not keys or IDs. The
     /// subject is empty if one warning is enough for the system.
-    #[cfg_attr(
-        not(any(feature = "remote", feature = "persistence")),
-        allow(dead_code)
-    )]
     pub(crate) fn is_first_warning(&self, mistake: &'static str, subject: &str) -> bool {
         self.core.reported.is_first(mistake, subject)
     }

@@ -34,10 +34,8 @@ pub(crate) struct Backlog {
     /// By the names of their types.
     pub(crate) tasks: BTreeMap<String, TaskCounts>,
     /// `None` unless the kind is a saga.
-    #[cfg_attr(not(feature = "saga"), allow(dead_code))]
     pub(crate) suspended: Option<u64>,
     /// The kind has more than [`BACKLOG_CALLS`] calls, so these numbers come from several counts.
-    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
     pub(crate) is_partial: bool,
 }
 

@@ -481,7 +481,6 @@ pub(super) fn invalid<T>(failure: WireFailure) -> DecodeError {
 
 /// What an encoded value is used for. It affects only the named encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 pub(crate) enum Purpose {
     /// The value is read at once, so its reader reports any error.
     Transfer,
@@ -509,7 +508,6 @@ impl Purpose {
 
 /// What a codec must read back of a value that is sent or stored, or else the value is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "http"), allow(dead_code))]
 pub(crate) enum ReadBack {
     Whole,
     /// Only an HTTP client gets the value, and it must not get the fields that serde skips anyway.
@@ -520,7 +518,6 @@ pub(crate) enum ReadBack {
 
 /// How a comparison treats the order inside a value with a codec, where a set looks like a list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 pub(crate) enum CodedOrder {
     /// Lists that differ only in order have equal bytes too.
     Ignored,
@@ -597,7 +594,6 @@ impl AlignedBuffer {
     }
 
     /// Sets what the contents are used for.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn with_purpose(mut self, purpose: Purpose) -> Self {
         self.purpose = purpose;
         self
@@ -632,7 +628,6 @@ impl AlignedBuffer {
     }
 
     /// Sets the size limit in bytes, leaving the contents unchanged.
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     pub(crate) fn set_limit(&mut self, limit: usize) {
         self.limit = limit;
     }
@@ -674,7 +669,6 @@ impl AlignedBuffer {
     }
 
     /// Appends `count` zeros, ignoring the limit.
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     pub(crate) fn extend_zeroed(&mut self, count: usize) {
         self.bytes.resize(self.bytes.len() + count, 0);
     }

@@ -1,10 +1,5 @@
 //! What the macros record about a field that has two different defaults. It is not part of a fingerprint.
 
-#![cfg_attr(
-    not(all(feature = "cluster", feature = "persistence")),
-    allow(dead_code)
-)]
-
 /// A field whose default for stored values is probably not the value that it gets elsewhere.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct DefaultConflict {

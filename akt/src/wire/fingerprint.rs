@@ -27,7 +27,6 @@ pub(crate) fn is_deep<T: Wire>() -> bool {
 }
 
 /// Returns `true` if a part of the type has a custom codec.
-#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 pub(crate) fn has_codec<T: Wire>() -> bool {
     known::<T>().has_codec
 }

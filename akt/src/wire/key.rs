@@ -213,7 +213,6 @@ pub(crate) const UNKNOWN_KEY_FIELDS: &str = "..";
 
 /// The shape of a field in an encoded key, which is enough to find it without the key's type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "cluster"), allow(dead_code))]
 pub(crate) enum KeyField {
     Fixed(usize),
     Sized,

@@ -3,11 +3,6 @@
 //! Two keys can have the same layout and still identify different grains, as when two `u64` fields
 //! change places. The schema check records the shape, and compares it with the next release's.
 
-#![cfg_attr(
-    not(all(feature = "cluster", feature = "persistence")),
-    allow(dead_code)
-)]
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::KeyReader;

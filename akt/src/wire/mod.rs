@@ -76,7 +76,6 @@ pub(crate) use key::KeyField;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use key::UNKNOWN_KEY_FIELDS;
 pub use key::{GrainKey, KeyBytes, KeyReader, KeyWriter};
-#[cfg(feature = "persistence")]
 pub(crate) use key_shape::KeyLabel;
 #[cfg(all(feature = "cluster", feature = "persistence"))]
 pub(crate) use key_shape::key_conflict;

@@ -154,11 +154,9 @@ pub struct SchemaWriter {
 
 /// A wire type, as a value.
 #[derive(Debug, Clone, Copy)]
-#[cfg_attr(not(any(feature = "crdt", feature = "pubsub")), allow(dead_code))]
 pub(crate) struct WireType {
     pub(crate) rust_name: &'static str,
     /// `None` for a description that is not that of one wire type, such as a field's.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     id: Option<TypeId>,
     describe: fn(&mut SchemaWriter),
 }

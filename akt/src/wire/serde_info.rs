@@ -2,8 +2,6 @@
 //!
 //! None of it is part of a fingerprint, and storage and the wire never use it.
 
-#![cfg_attr(not(feature = "http"), allow(dead_code))]
-
 use core::any::type_name;
 use core::marker::PhantomData;
 

@@ -13,7 +13,6 @@ use crate::actor::traits::Protocol;
 /// A message that has not been sent yet, with its target. See [`Protocol::defer`].
 pub struct DeferredSend {
     pub(crate) sending: BoxFuture<'static, Result<Option<Callee>, SendFault>>,
-    #[cfg(feature = "persistence")]
     pub(in crate::actor) path: Box<dyn FnOnce() -> crate::actor::ActorPath + Send>,
 }
 
@@ -28,7 +27,6 @@ pub(crate) enum WhenFull {
 impl DeferredSend {
     /// Pairs `message` with `target` without sending it.
     pub fn new<P: Protocol + Send>(target: &ActorRef<P>, message: P) -> Self {
-        #[cfg(feature = "persistence")]
         let named = target.clone();
         let target = target.clone();
         let sending = Box::pin(async move {
@@ -45,7 +43,6 @@ impl DeferredSend {
         });
         Self {
             sending,
-            #[cfg(feature = "persistence")]
             path: Box::new(move || named.path()),
         }
     }

@@ -3,11 +3,6 @@
 //! The kind is set where the call is made, and stays a value up to the actor's turn. Only
 //! `remote::call::kind` turns it into bytes.
 
-#![cfg_attr(
-    not(all(feature = "cluster", feature = "persistence")),
-    allow(dead_code, reason = "only grains and durable actors use every kind")
-)]
-
 use bytes::Bytes;
 
 use crate::wire::MethodId;

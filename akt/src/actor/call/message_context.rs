@@ -65,7 +65,6 @@ struct Inner {
     deadline: Option<Instant>,
     trace: Option<Arc<str>>,
     trace_state: Option<Arc<str>>,
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     sequence: Option<Sequence>,
     baggage: BTreeMap<Arc<str>, Arc<str>>,
     /// Set only while a message waits for a durable grain. It is removed before the handler runs.
@@ -82,13 +81,11 @@ struct Inner {
 
 /// Identifies, by its address, a message that an actor sends to itself. It is dropped with the
 /// message, and is not sent to other nodes.
-#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 pub(crate) struct MessageToken;
 
 /// Numbers an ask to a remote actor, whose node then handles it once and in order, however often
 /// it is sent. It is not passed on to the handler.
 #[derive(Debug, Clone, Copy)]
-#[cfg_attr(not(feature = "remote"), allow(dead_code))]
 #[cfg_attr(feature = "remote", derive(serde::Serialize, serde::Deserialize))]
 pub(crate) struct Sequence {
     pub(crate) session: u64,
@@ -258,7 +255,6 @@ impl MessageContext {
     }
 
     /// Adds a budget, if there is one, to a message's context, if it has one.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn with_budget(context: Option<Self>, budget: Option<TimeBudget>) -> Option<Self> {
         if budget.is_none() {
             return context;
@@ -271,7 +267,6 @@ impl MessageContext {
         Some(context)
     }
 
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn budget(&self) -> Option<TimeBudget> {
         self.inner.budget
     }
@@ -298,13 +293,11 @@ impl MessageContext {
         Some(self)
     }
 
-    #[cfg(feature = "persistence")]
     pub(crate) fn with_token(mut self, token: Arc<MessageToken>) -> Self {
         Arc::make_mut(&mut self.inner).token = Some(token);
         self
     }
 
-    #[cfg(feature = "persistence")]
     pub(crate) fn token(&self) -> Option<&Arc<MessageToken>> {
         self.inner.token.as_ref()
     }
@@ -517,7 +510,6 @@ pub(crate) fn is_gated() -> bool {
     cfg!(feature = "persistence") && FLAGS.get() & IS_GATED != 0
 }
 
-#[cfg(feature = "persistence")]
 pub(crate) fn set_gated(is_gated: bool) {
     set_flag(IS_GATED, is_gated);
 }

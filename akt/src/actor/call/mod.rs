@@ -13,9 +13,5 @@ pub(crate) mod origin;
 pub(crate) mod reading;
 pub(crate) mod requester;
 pub(crate) mod time_budget;
-#[cfg_attr(
-    not(feature = "remote"),
-    allow(dead_code, reason = "used only by remoting")
-)]
 pub(crate) mod timeouts;
 pub(crate) mod trace;

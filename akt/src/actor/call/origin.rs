@@ -29,10 +29,8 @@ pub(crate) enum Origin {
     /// The application's code has named the caller.
     Named(Arc<Credentials>),
     /// A generated HTTP route. A host refuses the call if its own handler is private.
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     Route(Arc<Credentials>),
     /// A client or another datacenter. The policy and the checks of the arguments' types apply.
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     Peer(Arc<Credentials>),
 }
 

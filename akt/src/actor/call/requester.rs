@@ -1,7 +1,5 @@
 //! Callers that give no timeout, but hang up, as HTTP clients do.
 
-#![cfg_attr(not(feature = "cluster"), allow(dead_code))]
-
 use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -20,7 +18,6 @@ pub(crate) trait Requester: Send + Sync + RefUnwindSafe {
     fn left(&self) -> Option<Instant>;
 
     /// Returns `true` if the call will be skipped when its turn comes.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn is_gone(&self) -> bool {
         self.left().is_some() && time::now() >= self.arrival().time + HTTP_MIN_PATIENCE
     }

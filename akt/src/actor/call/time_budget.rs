@@ -3,8 +3,6 @@
 //! Delivery is synchronous, so a thread-local passes the budget from the ask to its target. The
 //! target attaches it to the message, or sends it to the owner's node as the call's timeout.
 
-#![cfg_attr(not(feature = "cluster"), allow(dead_code))]
-
 use std::cell::Cell;
 use std::time::Duration;
 

@@ -3,8 +3,6 @@
 //! `telemetry::TraceLayer` installs the [`Tracer`] and reports each span that a thread enters. That
 //! sets a flag in the byte that every send already checks, so sends outside spans cost nothing.
 
-#![cfg_attr(not(feature = "opentelemetry"), allow(dead_code))]
-
 use std::cell::Cell;
 use std::sync::OnceLock;
 

@@ -19,7 +19,6 @@ pub(super) enum Authorization {
     /// The message has been rejected.
     Refused,
     /// A durable send or reminder was refused. Its gate must learn that, to retry it later.
-    #[cfg(feature = "persistence")]
     Postponed,
 }
 

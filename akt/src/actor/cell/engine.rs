@@ -12,14 +12,12 @@ use crate::actor::mailbox::policy::MailboxPolicy;
 pub(super) enum Activity {
     Message,
     /// Loading the state of a durable actor.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     Recovery,
     StartHook,
     StartedHook,
     StopHook,
     RestartHook,
     PassivateHook,
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     AbortHook,
     /// The state-change hook, with the index of the previous state.
     StateHook(u8),

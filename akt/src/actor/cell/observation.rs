@@ -17,7 +17,6 @@ use crate::base::time::{self, Instant};
 /// A handler call that is timed or has a span.
 pub(super) struct Handling {
     span: Span,
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     is_traced: bool,
     start: Option<Instant>,
     sample: Option<Sample>,
@@ -80,7 +79,6 @@ impl Running {
     }
 
     /// Returns the handler's span, if it belongs to a trace.
-    #[cfg(feature = "persistence")]
     pub(super) fn traced_span(&self) -> Option<&Span> {
         self.handling.is_traced.then_some(&self.handling.span)
     }

@@ -52,7 +52,6 @@ pub(super) struct OwnedExtras {
     pub(super) idle: Option<Box<Idle>>,
     /// Per-message instrumentation.
     pub(super) observer: Option<Box<Observer>>,
-    #[cfg(feature = "persistence")]
     pub(super) session: Option<Box<super::hosted::steps::Session>>,
 }
 
@@ -88,14 +87,12 @@ impl OwnedExtras {
             work,
             idle,
             observer,
-            #[cfg(feature = "persistence")]
             session,
         } = self;
         #[cfg(feature = "cluster")]
         if departure.is_some() {
             return false;
         }
-        #[cfg(feature = "persistence")]
         if session.is_some() {
             return false;
         }

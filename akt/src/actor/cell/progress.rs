@@ -32,16 +32,10 @@ impl AnyRef {
     }
 
     /// Returns `true` if an idle durable grain has yet to commit, or to send what its handlers sent.
-    #[cfg(feature = "persistence")]
     fn has_unflushed_steps(&self) -> bool {
         let parked = self.base().parked_gate();
         let gate = parked.and_then(|parked| parked.lock().clone());
         gate.is_some_and(|gate| !gate.poll(crate::actor::step::Until::Flushed))
-    }
-
-    #[cfg(not(feature = "persistence"))]
-    fn has_unflushed_steps(&self) -> bool {
-        false
     }
 }
 

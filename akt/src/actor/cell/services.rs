@@ -66,19 +66,15 @@ pub(crate) trait Owner: Activations {
     fn is_moving(&self) -> bool;
 
     /// Makes the current activation [stale](Self::is_stale).
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn mark_stale(&self);
 
     /// Returns the encoded key of the grain.
-    #[cfg(feature = "persistence")]
     fn stored_key(&self) -> Vec<u8>;
 
     /// Returns a number that changes when another node may have served the grain.
-    #[cfg(feature = "persistence")]
     fn contests(&self) -> u32;
 
     /// Returns the number of replies that the grain's durable activations have not sent yet.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn open_replies(&self) -> &AtomicU32;
 
     /// Returns the number of streams that the grain has created, and whose two ends still exist.
@@ -100,22 +96,20 @@ pub(crate) trait Owner: Activations {
     fn reference(self: Arc<Self>, activation: AnyRef) -> Option<Box<dyn Any>>;
 
     /// Returns the flag that is set while a deleted grain is active only for its subscribers.
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "cluster")]
     fn stays_deleted(&self) -> &AtomicBool;
 
     /// Returns `true` if expiry purges the grains of this kind, and removes their rows.
-    #[cfg(feature = "persistence")]
     fn expires(&self) -> bool;
 
     /// Returns `true` if `call` comes from a subscriber that has reached the grain before.
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "cluster")]
     fn is_from_earlier_subscriber(&self, call: &crate::actor::InboundCall) -> bool;
 
     /// Decides whether the next call of `activation` is still worth running for its client.
     fn judge(&self, requester: &dyn Requester, activation: &super::Base) -> Verdict;
 
     /// Returns when the client is expected to leave, if the store is overloaded for it.
-    #[cfg(feature = "persistence")]
     fn expected_hang_up(&self, requester: &dyn Requester) -> Option<Instant>;
 
     /// Returns `false` if the log already has enough recent lines about the failures of this grain or its kind.
@@ -129,15 +123,12 @@ pub(crate) trait Owner: Activations {
     fn note_shed(&self);
 
     /// Takes the permit with which the activation was admitted.
-    #[cfg(feature = "persistence")]
     fn take_permit(&self) -> Option<crate::actor::admission::Permit>;
 
     /// Reports how long a call waited in an overloaded mailbox, or zero if it is not overloaded.
-    #[cfg(feature = "persistence")]
     fn set_mailbox_delay(&self, delay: std::time::Duration);
 
     /// Records that the handler with this name may write, so that its calls can be refused undecoded.
-    #[cfg(feature = "persistence")]
     fn note_writer(&self, method: &str);
 
     /// Returns the activation's factory and handoff.
@@ -167,7 +158,6 @@ pub(crate) trait Handoff: Send {
     fn not_started(&mut self, why: &str);
 
     /// Called first if a durable actor stops because it has no valid state.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn not_loaded(&mut self, error: &StoreError) {
         self.not_started(&error.to_string());
     }

@@ -19,7 +19,6 @@ use crate::actor::metrics::{Clocked, MetricsLevel};
 use crate::actor::path::ActorPath;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::Delegate;
-#[cfg(feature = "persistence")]
 use crate::actor::step::Gate;
 use crate::base::panic::Contained;
 use crate::base::sync::{LazyBox, Mutex};
@@ -106,7 +105,6 @@ struct Colder {
     #[cfg(feature = "cluster")]
     grant: std::sync::OnceLock<Arc<crate::actor::grant::Grant>>,
     /// The gate of a durable grain while its mailbox is empty. Only the owning turn changes it.
-    #[cfg(feature = "persistence")]
     parked_gate: Mutex<Option<Arc<dyn Gate>>>,
 }
 
@@ -243,7 +241,6 @@ impl Base {
         self.shared_extras.get()?.family.get()
     }
 
-    #[cfg(feature = "persistence")]
     pub(super) fn parked_gate(&self) -> Option<&Mutex<Option<Arc<dyn Gate>>>> {
         Some(&self.colder_if_any()?.parked_gate)
     }

@@ -77,7 +77,6 @@ impl<A: Actor> Ctx<A> {
         if self.stashed() >= limit {
             return Err(StashFull(Box::new(message)));
         }
-        #[cfg(feature = "persistence")]
         let message = match A::DURABILITY {
             Some(_) => self.store_stashed(message),
             None => message,

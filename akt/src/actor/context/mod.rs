@@ -529,7 +529,6 @@ impl<A> Ctx<A> {
         self.extras.as_mut()?.failure.take()
     }
 
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn has_failure(&self) -> bool {
         self.extras
             .as_ref()

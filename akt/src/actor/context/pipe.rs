@@ -66,7 +66,6 @@ impl PipeError {
 }
 
 /// Takes the place of a pipe's result.
-#[cfg_attr(not(feature = "cluster"), allow(dead_code))]
 pub(crate) struct Interrupted;
 
 /// The actor has too many requests, pipes and deferred replies in flight.

@@ -8,9 +8,7 @@ use std::convert::Infallible;
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::{Handover, Outcome, Reply, ReplyPort};
-#[cfg(feature = "persistence")]
 use crate::actor::step::error_watch::report_error;
-#[cfg(feature = "persistence")]
 use crate::actor::step::ticket::Ticket;
 use crate::actor::traits::Protocol;
 use crate::wire::{Failure, Schema};
@@ -91,7 +89,6 @@ struct FailureWatch<T, E> {
     reply: Reply<T, E>,
     find: FindFailure<T, E>,
     method: &'static str,
-    #[cfg(feature = "persistence")]
     ticket: Option<Ticket>,
 }
 
@@ -104,7 +101,6 @@ fn wrap<T: Send + 'static, E: Send + 'static>(
         reply: std::mem::replace(reply, Reply::none()),
         find,
         method,
-        #[cfg(feature = "persistence")]
         ticket: Ticket::current(),
     }));
 }
@@ -141,10 +137,8 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for FailureWatch<T, E
             (None, Err(AskError::Unavailable(why))) => AskFault::Unavailable(why),
             (None, outcome) => return self.reply.complete(outcome),
         };
-        #[cfg(feature = "persistence")]
         let exempt = self.ticket.as_ref().map(report_error);
         // The step has ended, so nothing undoes its changes, and a retry would repeat them.
-        #[cfg(feature = "persistence")]
         if let (Some(None), AskFault::Unavailable(why)) = (&exempt, &fault) {
             return self
                 .reply

@@ -244,7 +244,7 @@ impl LockedMailbox {
     }
 
     /// Returns `true` if `test` holds for every queued message. It runs under the lock.
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "cluster")]
     pub(crate) fn all(&self, test: fn(&mut dyn AnyMessage) -> bool) -> bool {
         let mut inner = self.inner.lock();
         inner

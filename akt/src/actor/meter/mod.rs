@@ -4,8 +4,6 @@
 //! thread, so workers rarely share a cache line, and reading one takes the same time for any number
 //! of actors.
 
-#![cfg_attr(not(feature = "metrics"), allow(dead_code))]
-
 mod stripe;
 
 use std::sync::atomic::AtomicUsize;

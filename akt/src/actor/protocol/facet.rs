@@ -159,10 +159,6 @@ impl<P> fmt::Debug for Implemented<P> {
 }
 
 /// A type-erased description of a protocol.
-#[cfg_attr(
-    not(feature = "remote"),
-    allow(dead_code, reason = "only other nodes ask for all of it")
-)]
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ProtocolInfo {
     /// The wire name.
@@ -178,18 +174,10 @@ pub(crate) struct ProtocolInfo {
     /// Their default ask timeouts.
     pub(crate) timeouts: fn() -> Timeouts,
     /// The grain kind that it names.
-    #[cfg_attr(
-        not(feature = "cluster"),
-        allow(dead_code, reason = "only a host reads it")
-    )]
     pub(crate) grain: Option<DeclaredGrain>,
 }
 
 /// The type-erased protocols of an actor.
-#[cfg_attr(
-    not(feature = "remote"),
-    allow(dead_code, reason = "only other nodes ask for all of it")
-)]
 #[derive(Clone, Copy)]
 pub(crate) struct Facets {
     remote: fn() -> Vec<ProtocolInfo>,

@@ -23,10 +23,6 @@ pub trait GrainProtocol: Contract<Messages: Send> {
 }
 
 /// A [`GrainProtocol`] with its type erased, which a host compares with the grain that it registers.
-#[cfg_attr(
-    not(feature = "cluster"),
-    allow(dead_code, reason = "only a host reads it")
-)]
 #[derive(Debug, Clone, Copy)]
 pub struct DeclaredGrain {
     pub(crate) kind: &'static str,

@@ -50,7 +50,6 @@ enum Target<P> {
 /// Why the current actor cannot send immediately.
 enum Restriction {
     /// Another node may be running it.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     Revoked,
     /// Its durable step has not committed.
     Held(Ticket),
@@ -475,10 +474,6 @@ impl<P: Protocol> ActorRef<P> {
     }
 
     /// Returns the timeouts to send with the reference. See [`RefTarget::timeouts`].
-    #[cfg_attr(
-        not(feature = "remote"),
-        allow(dead_code, reason = "used only by remoting")
-    )]
     pub(crate) fn timeouts(&self) -> Timeouts {
         match &self.target {
             Target::Local(_) => Timeouts::default(),
@@ -513,7 +508,7 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Returns `true` if the target is a durable grain that this node's store cannot address: it
     /// belongs to another cluster, or a deserialized protocol reference lacks the name of its kind.
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "cluster")]
     pub(crate) fn is_foreign_durable(&self) -> bool {
         self.has_admission_control() && self.durable_kind().is_none()
     }

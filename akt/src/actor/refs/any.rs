@@ -187,7 +187,6 @@ impl AnyRef {
     }
 
     /// Returns the actor's system, for higher layers to downcast.
-    #[cfg(any(feature = "remote", feature = "persistence"))]
     pub(crate) fn services(&self) -> &(dyn std::any::Any + Send + Sync) {
         self.0.base().services().as_any()
     }
@@ -251,7 +250,6 @@ impl AnyRef {
     }
 
     /// Returns `true` if the mailbox is the plain unbounded queue.
-    #[cfg(feature = "persistence")]
     pub(crate) fn has_default_mailbox(&self) -> bool {
         self.base().bound.is_none()
     }
@@ -286,7 +284,6 @@ impl AnyRef {
     ///
     /// # Errors
     /// Returns the call and the reason it was rejected.
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     pub(crate) fn deliver_inbound(
         &self,
         call: InboundCall,

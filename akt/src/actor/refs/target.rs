@@ -234,7 +234,6 @@ pub(crate) trait Delegate: Send + Sync {
         call: InboundCall,
     ) -> Result<(), (SendFault, InboundCall)>;
 
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     fn stop(&self, how: StopKind);
 }
 

@@ -707,7 +707,6 @@ pub struct RejectedCall {
 
 impl RejectedCall {
     /// Returns the fault instead of sending it.
-    #[cfg(any(feature = "http", all(feature = "cluster", feature = "persistence")))]
     pub(crate) fn into_fault(self) -> AskFault {
         self.fault
     }

@@ -140,7 +140,6 @@ impl Loopback {
     }
 
     /// Creates a transport that uses the named encoding for `purpose`.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn named(purpose: Purpose) -> Self {
         Self {
             body: AlignedBuffer::new().with_purpose(purpose),
@@ -162,7 +161,6 @@ impl Loopback {
     }
 
     /// Returns `true` if the data depends on the order inside a value with a codec.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn has_coded_order(&self) -> bool {
         self.body.has_coded_order
     }

@@ -1,10 +1,5 @@
 //! The types of a handler's arguments and reply, as values.
 
-#![cfg_attr(
-    not(all(feature = "cluster", feature = "persistence")),
-    allow(dead_code)
-)]
-
 use super::codec::Codec;
 use crate::wire::{DecodeError, Encoding, Method, SchemaWriter};
 

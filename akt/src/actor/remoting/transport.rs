@@ -101,10 +101,8 @@ pub trait ReplySink: Send + Sync {
 }
 
 /// Calls a closure when a call is answered or dropped.
-#[cfg(feature = "persistence")]
 pub(crate) struct OnDone<F>(pub(crate) F);
 
-#[cfg(feature = "persistence")]
 impl<F: FnOnce() + Send + Sync> ReplySink for OnDone<F> {
     fn reply(self: Box<Self>, _: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>) {
         self.0();
@@ -137,14 +135,12 @@ pub struct InboundCall {
     /// Set when the call is decoded for its handler, and not just to be inspected.
     pub(crate) checks_arguments: bool,
     /// The call was made on this node for an `idempotent` handler, so it is sent again if its reply is lost.
-    #[cfg_attr(not(feature = "remote"), allow(dead_code))]
     pub(crate) is_idempotent: bool,
     pub(crate) extras: Option<Box<CallExtras>>,
 }
 
 /// How a full mailbox with the backpressure policy treats a remote call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "remote"), allow(dead_code))]
 pub(crate) enum WhenFull {
     /// Fails with `MailboxFull`, because the sender cannot be paused.
     Reject,
@@ -156,7 +152,6 @@ pub(crate) enum WhenFull {
 
 /// The parts that most remote calls do not have.
 #[derive(Default)]
-#[cfg_attr(not(feature = "remote"), allow(dead_code))]
 pub(crate) struct CallExtras {
     kind: CallKind,
     pub(crate) context: Option<MessageContext>,
@@ -166,7 +161,6 @@ pub(crate) struct CallExtras {
     pub(crate) charges: Vec<Box<dyn std::any::Any + Send + Sync>>,
 }
 
-#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 impl InboundCall {
     /// Returns a tell of the service, with a body in the named encoding.
     pub(crate) fn new(kind: CallKind, method: MethodId, body: Bytes) -> Self {
@@ -259,7 +253,6 @@ impl InboundCall {
         Some(copy)
     }
 
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn budget(&self) -> Option<TimeBudget> {
         self.extras.as_ref()?.budget
     }

@@ -144,7 +144,6 @@ pub(crate) struct StepInfo {
     /// It handles a reminder or a durable send.
     pub(crate) handles_stored_call: bool,
     /// It has emitted an event or deleted the state.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) has_emitted_or_deleted: bool,
     /// It may send another message.
     pub(crate) can_send: bool,

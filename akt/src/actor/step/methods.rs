@@ -21,7 +21,6 @@ pub(crate) struct MethodTable {
     /// Decodes a call with the current types and encodes it again. Returns `false` on failure.
     reencode: fn(InboundCall, &mut Loopback) -> bool,
     show: fn(InboundCall) -> Option<String>,
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     rejection: fn(InboundCall) -> Option<RejectedCall>,
     #[cfg(feature = "cluster")]
     signature: fn(MethodId) -> Option<Signature>,
@@ -106,6 +105,7 @@ impl MethodTable {
     }
 
     /// Formats arguments in the named encoding, without the redacted ones.
+    #[cfg(feature = "persistence")]
     pub(crate) fn show(&self, method: MethodId, body: &Bytes) -> Option<String> {
         let text = (self.show)(InboundCall::plain(method, body.clone()))?;
         // The release that stored the call may redact fields that this one does not.

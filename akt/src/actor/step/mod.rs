@@ -4,7 +4,7 @@
 //! either commits or rolls back as a whole. Its replies and messages are held by the activation's
 //! [`Gate`] until the store has confirmed that step and all earlier ones.
 //!
-//! Without the `persistence` feature, `without_persistence.rs` takes the place of this module.
+//! Every build has this module. Without the `persistence` feature, no actor is durable, so no step ever runs.
 
 pub(super) mod error_watch;
 mod gate;
@@ -16,7 +16,9 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) use self::gate::{Fact, Gate, OutputGate, Recovered, StepInfo, Undoable, Until, Visit};
+pub(crate) use self::gate::{Fact, Gate, OutputGate, Undoable, Until};
+#[cfg(feature = "persistence")]
+pub(crate) use self::gate::{Recovered, StepInfo, Visit};
 use self::methods::MethodTable;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::store_error::StoreError;
@@ -71,9 +73,7 @@ pub struct Durability<A> {
     pub(crate) open: Open,
     pub(crate) describe: fn(&mut StoredSchema),
     /// The persistence layer's `DurableOptions`.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) options: &'static (dyn Any + Send + Sync),
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) has_transient_fields: bool,
 }
 
@@ -83,13 +83,11 @@ pub struct StoredSchema {
     /// The layout of a grain's key.
     pub(crate) key: Option<String>,
     /// The names of the key's fields.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) key_labels: Vec<crate::wire::KeyLabel>,
     pub(crate) version: u32,
     /// The fingerprint of each stored field, by name.
     pub(crate) fields: BTreeMap<&'static str, u64>,
     /// The type of each stored field, in the order of their declaration.
-    #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
     pub(crate) types: Vec<(&'static str, WireType)>,
     /// The names of each renamed field: `title|item`.
     pub(crate) renamed: Vec<&'static str>,
@@ -97,18 +95,11 @@ pub struct StoredSchema {
     pub(crate) dropped: Vec<&'static str>,
     /// The fields that take a default if a stored state lacks them.
     pub(crate) optional: Vec<&'static str>,
-    #[cfg_attr(
-        not(all(feature = "cluster", feature = "persistence")),
-        allow(dead_code)
-    )]
     pub(crate) default_conflicts: Vec<crate::wire::DefaultConflict>,
     /// The fingerprint of the event type.
     pub(crate) events: Option<u64>,
-    #[cfg_attr(not(all(feature = "cluster", feature = "json")), allow(dead_code))]
     pub(crate) reencode_event: Option<Reencode>,
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) event_type: Option<WireType>,
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) read_event: Option<ReadEvent>,
 }
 

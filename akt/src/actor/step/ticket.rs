@@ -40,7 +40,7 @@ pub(crate) type Barrier = BoxFuture<'static, Verdict>;
 
 impl Ticket {
     pub(crate) fn current() -> Option<Self> {
-        if !message_context::is_gated() {
+        if !cfg!(feature = "persistence") || !message_context::is_gated() {
             return None;
         }
         let (ticket, actor) = CURRENT

@@ -262,10 +262,6 @@ impl<T> Streaming<T> {
     }
 
     /// Creates a stream that has already failed.
-    #[cfg_attr(
-        not(feature = "remote"),
-        allow(dead_code, reason = "between nodes only")
-    )]
     pub(crate) fn broken(why: StreamError) -> Self {
         Self::of(Source::Over(Some(why)))
     }

@@ -1,7 +1,5 @@
 //! The state of the cluster that metrics report.
 
-#![cfg_attr(not(feature = "metrics"), allow(dead_code))]
-
 use std::collections::BTreeMap;
 
 use super::Control;

@@ -11,10 +11,6 @@ use crate::cluster::Cluster;
 use crate::remote::{Remote, Request};
 
 /// The system extension that lists the datacenters to replicate with.
-#[cfg_attr(
-    not(feature = "datacenter"),
-    allow(dead_code, reason = "added only by `datacenter`")
-)]
 pub(crate) struct Bridges(pub(crate) Vec<Bridge>);
 
 #[derive(Clone)]

@@ -1,8 +1,4 @@
 //! A node's views of the other datacenters, and the choice of datacenter for a grain call.
-#![cfg_attr(
-    not(feature = "datacenter"),
-    allow(dead_code, reason = "configured only by `datacenter`")
-)]
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

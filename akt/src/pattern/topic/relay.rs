@@ -1,5 +1,4 @@
 //! The hooks through which `pubsub` extends topics to other nodes.
-#![cfg_attr(not(feature = "pubsub"), allow(dead_code))]
 
 use std::sync::Arc;
 

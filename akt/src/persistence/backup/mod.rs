@@ -14,9 +14,6 @@
 //! grows and PostgreSQL postpones vacuuming. An SQLite source can be on a read-only volume, but if it cannot be
 //! locked there, a concurrent write fails the export.
 
-// Only the SQL stores use the descriptions of tables.
-#![cfg_attr(not(any(feature = "sqlite", feature = "postgres")), allow(dead_code))]
-
 mod check;
 mod custom;
 mod file;

@@ -34,9 +34,7 @@ pub(crate) struct CollectionField {
 
 /// The types of a collection's entries, for the schema check and for operators.
 #[derive(Clone, Copy)]
-#[cfg_attr(not(feature = "json"), allow(dead_code))]
 pub(crate) struct EntryTypes {
-    #[cfg_attr(not(feature = "admin"), allow(dead_code))]
     pub(crate) is_log: bool,
     pub(crate) value_type: WireType,
     pub(crate) read: ReadEvent,

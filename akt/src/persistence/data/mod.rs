@@ -3,8 +3,6 @@
 //! Start with [`Node::stored`](crate::Node::stored). The methods that take or return JSON need the
 //! feature `json`. The manual's operations chapter has examples.
 
-#![cfg_attr(not(feature = "admin"), allow(dead_code))]
-
 mod calls;
 mod collections;
 mod deletion;

@@ -3,8 +3,6 @@
 //! An entry becomes outdated only if the code changes, so the lookups are limited to the time after a
 //! change of the hosts. Most grains are activated just then, so their rate is limited too.
 
-#![cfg_attr(not(feature = "cluster"), allow(dead_code))]
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;

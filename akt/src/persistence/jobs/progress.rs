@@ -1,5 +1,4 @@
 //! What each background job of a node has done, for the admin server's table `jobs`.
-#![cfg_attr(not(feature = "admin"), allow(dead_code))]
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

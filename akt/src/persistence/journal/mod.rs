@@ -319,7 +319,6 @@ impl Journal {
     }
 
     /// Describes the conditions of the database server that need an operator.
-    #[cfg_attr(not(all(feature = "admin", feature = "cluster")), allow(dead_code))]
     pub(crate) fn warnings(&self) -> Vec<String> {
         self.open_store().map(Store::warnings).unwrap_or_default()
     }

@@ -31,7 +31,6 @@ pub(crate) fn is_marked(response: &[u8]) -> bool {
     Composite::result(response).field(NOTE).is_some()
 }
 
-#[cfg_attr(not(feature = "encryption"), allow(dead_code))]
 pub(crate) fn with_mark(response: &[u8]) -> Bytes {
     let value = format::note(&true);
     let note = Field::new(NOTE, &value);

@@ -279,7 +279,6 @@ pub struct Write {
 
 /// Tells an entity's data keys apart. It is never stored, and only members see it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[cfg_attr(not(feature = "encryption"), allow(dead_code))]
 pub(crate) struct KeyId(pub(crate) u32);
 
 impl Write {

@@ -12,10 +12,6 @@ pub struct StoreProfile {
     /// Set by a store that sees all of its own changes, so that nodes need not poll it.
     pub(crate) changes: Option<watch::Receiver<()>>,
     /// The store's connections, which a key store of the same database may share.
-    #[cfg_attr(
-        not(all(feature = "encryption", feature = "postgres")),
-        allow(dead_code)
-    )]
     pub(crate) connections: Option<Arc<dyn Any + Send + Sync>>,
 }
 

@@ -1,7 +1,5 @@
 //! Records how a stored value differs from the type that reads it.
 
-#![cfg_attr(not(feature = "persistence"), allow(dead_code))]
-
 use core::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, HashMap, HashSet};
 

@@ -3,8 +3,6 @@
 //! The report is collected in a thread-local, so [`observe`] can wrap the code that normally reads a
 //! value, such as a handler's decoder or a saga's replay, and no check needs a reader of its own.
 
-#![cfg_attr(not(feature = "saga"), allow(dead_code))]
-
 use core::cell::RefCell;
 use core::num::NonZeroUsize;
 

@@ -15,7 +15,6 @@ pub(crate) struct FieldUsage<'a> {
     value: &'a [u8],
     details: Details,
     /// The names of the fields that took a default, at any depth.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) missing: BTreeSet<String>,
 }
 

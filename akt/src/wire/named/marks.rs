@@ -119,7 +119,6 @@ impl Unmarked {
     };
 
     /// Also sorts the entries of maps, whose order differs each time that they are decoded.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(super) const SORTED: Self = Self {
         sorts_maps: true,
         ..Self::EXACT

@@ -31,10 +31,6 @@ pub(crate) mod differences;
 #[cfg(feature = "persistence")]
 mod dropped;
 #[cfg(any(feature = "cluster", feature = "persistence"))]
-#[cfg_attr(
-    not(feature = "persistence"),
-    allow(dead_code, reason = "a cluster only describes replies")
-)]
 pub(crate) mod inspect;
 #[cfg(all(feature = "cluster", feature = "json", feature = "persistence"))]
 pub(crate) mod json;
@@ -47,7 +43,6 @@ mod set_arguments;
 mod tests;
 #[cfg(feature = "persistence")]
 mod unknown;
-#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
 mod value;
 mod writer;
 

@@ -25,7 +25,6 @@ impl<T> fmt::Debug for Part<T> {
 
 impl<T> Part<T> {
     /// Returns the fingerprint of the field's type.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) fn fingerprint(&self) -> u64 {
         let mut schema = SchemaWriter::default();
         (self.visit)(&mut schema);

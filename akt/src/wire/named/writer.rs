@@ -30,10 +30,8 @@ pub struct NamedWriter<'a> {
     marking: Marking,
     fault: Option<EncodeError>,
     /// A codec has written a value.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) has_coded_value: bool,
     /// Why the store would refuse the value, if the purpose is a snapshot.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) refusals: String,
     /// The encodings of the fields with `skip_serializing`, if the purpose is an inspection.
     pub(in crate::wire) secret_fields: Vec<Vec<u8>>,

@@ -212,7 +212,6 @@ impl<M> Backlog<M> {
 }
 
 /// What a durable actor needs to look ahead, and to undo a step.
-#[cfg(feature = "persistence")]
 impl<M> Backlog<M> {
     /// Returns the ready messages in order.
     pub(super) fn ready_mut(&mut self) -> impl Iterator<Item = &mut M> {

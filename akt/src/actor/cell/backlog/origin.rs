@@ -12,7 +12,6 @@ impl Position {
     /// The message was dequeued, and then made the next one again.
     pub(in crate::actor::cell) const PUT_BACK: Self = Self(u64::MAX - 1);
     /// The message has left the mailbox before its time.
-    #[cfg(any(test, feature = "persistence"))]
     pub(in crate::actor::cell) const READ_AHEAD: Self = Self(u64::MAX);
 
     /// `id` comes from `OwnedExtras::next_id`.
@@ -22,7 +21,6 @@ impl Position {
     }
 
     /// Returns the ID of a message that has been deferred.
-    #[cfg(any(test, feature = "persistence"))]
     pub(in crate::actor::cell) fn id(self) -> Option<u64> {
         (!self.is_new() && !self.is_provisional()).then_some(self.0)
     }
@@ -42,7 +40,6 @@ impl Position {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::actor::cell) struct Origin {
     /// A durable actor has checked its state against the store since the message arrived.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(in crate::actor::cell) is_verified: bool,
     pub(in crate::actor::cell) position: Position,
     /// The sender, if the message still holds a mailbox permit.

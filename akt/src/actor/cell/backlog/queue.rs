@@ -29,7 +29,6 @@ impl<M> Queue<M> {
         self.0.iter().map(|entry| entry.origin.position)
     }
 
-    #[cfg(feature = "persistence")]
     pub(super) fn messages_mut(&mut self) -> impl Iterator<Item = &mut M> {
         self.0.iter_mut().map(|entry| &mut entry.message)
     }

@@ -111,7 +111,6 @@ impl Turn<'_> {
                 .claim
                 .parts()
                 .is_none_or(|parts| parts.untyped().1.has_tasks());
-        #[cfg(feature = "persistence")]
         let is_busy = is_busy
             || (self.vtable().is_durable() && (self.awaits_flush() || self.has_savepoint()));
         is_busy

@@ -10,7 +10,6 @@ pub(super) mod eviction;
 #[cfg(feature = "cluster")]
 mod message;
 mod points;
-#[cfg(feature = "persistence")]
 pub(super) mod steps;
 #[cfg(feature = "cluster")]
 pub(crate) mod subscribers;

@@ -26,7 +26,6 @@ use crate::actor::cell::{Activity, CellVTable, HookSlot, Parts, Phase, Step};
 use crate::actor::error::AskFault;
 use crate::actor::options::HandlerOptions;
 use crate::actor::remoting::transport::InboundCall;
-#[cfg(feature = "persistence")]
 use crate::actor::step::{Access, Fact};
 use crate::actor::traits::Actor;
 
@@ -35,7 +34,6 @@ impl Turn<'_> {
     /// Holds back the next message while the state is invalid or the store is behind.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(in crate::actor::cell) fn check_store<A: Actor>(&mut self) -> Next {
-        #[cfg(feature = "persistence")]
         if const { A::DURABILITY.is_some() } && self.is_running() {
             return self.check_gate();
         }
@@ -48,10 +46,8 @@ impl Turn<'_> {
         kept: Deferred,
         deliver: impl FnOnce(&mut Self, Deferred),
     ) {
-        #[cfg(feature = "persistence")]
         self.enter_work(kept.origin.position.id());
         deliver(self, kept);
-        #[cfg(feature = "persistence")]
         self.leave_work();
     }
 
@@ -62,7 +58,6 @@ impl Turn<'_> {
         message: &mut dyn AnyMessage,
         origin: Origin,
     ) -> bool {
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             #[cfg(feature = "cluster")]
             self.note_sender(message, origin);
@@ -92,7 +87,6 @@ impl Turn<'_> {
     /// Follows the refusal of a call because of overload.
     #[inline]
     pub(in crate::actor::cell) fn after_overload(&mut self) {
-        #[cfg(feature = "persistence")]
         {
             self.base()
                 .count(crate::actor::meter::Measure::CALL_REFUSED);
@@ -106,7 +100,6 @@ impl Turn<'_> {
         &mut self,
         call: &InboundCall,
     ) -> Option<HandlerOptions> {
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() && call.kind().needs_gate() {
             return Some(self.options_before_gate(call));
         }
@@ -116,7 +109,6 @@ impl Turn<'_> {
     /// Precedes the stashing or rejection of a message that the behavior state does not accept.
     #[inline]
     pub(in crate::actor::cell) fn before_wrong_state(&mut self, kept: &mut Deferred) {
-        #[cfg(feature = "persistence")]
         if kept.message.is_stored_call()
             && let Some(gate) = self.gate()
         {
@@ -130,7 +122,6 @@ impl Turn<'_> {
         &mut self,
         mut kept: Deferred,
     ) -> Option<Deferred> {
-        #[cfg(feature = "persistence")]
         if kept.message.is_stored_call() {
             self.defer_stored_call(kept);
             return None;
@@ -145,7 +136,6 @@ impl Turn<'_> {
         message: &mut dyn AnyMessage,
         call: Box<InboundCall>,
     ) -> ControlFlow<Authorization, Box<InboundCall>> {
-        #[cfg(feature = "persistence")]
         if call.kind().needs_gate() && self.vtable().is_durable() {
             return ControlFlow::Break(self.authorize_before_gate(message, call));
         }
@@ -159,7 +149,6 @@ impl Turn<'_> {
         message: &mut dyn AnyMessage,
         authorization: Authorization,
     ) {
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             return self.dispatch_step(message, authorization);
         }
@@ -179,7 +168,6 @@ impl Turn<'_> {
             self.note_change();
         }
         let running = observe(self, message);
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             self.trace_step(running.as_ref());
         }
@@ -192,13 +180,11 @@ impl Turn<'_> {
     /// Precedes the callback of the request or pipe `id`.
     #[inline]
     pub(in crate::actor::cell) fn before_answer(&mut self, id: u64) {
-        #[cfg(feature = "persistence")]
         self.enter_work(Some(id));
     }
 
     #[inline]
     pub(in crate::actor::cell) fn around_callback(&mut self, run: impl FnOnce(&mut Self)) {
-        #[cfg(feature = "persistence")]
         let step = self
             .vtable()
             .is_durable()
@@ -207,7 +193,6 @@ impl Turn<'_> {
         #[cfg(feature = "cluster")]
         self.note_change();
         self.after_user_code();
-        #[cfg(feature = "persistence")]
         if step.is_some() {
             drop(self.end_step(Ok(())));
         }
@@ -216,7 +201,6 @@ impl Turn<'_> {
     /// Returns `true` if another callback must not follow before the store has decided on the last.
     #[inline]
     pub(in crate::actor::cell) fn step_awaits_outcome(&mut self) -> bool {
-        #[cfg(feature = "persistence")]
         if self.has_claim_savepoint() {
             return true;
         }
@@ -232,7 +216,6 @@ impl Turn<'_> {
     ) -> Option<Outcome> {
         #[cfg(feature = "cluster")]
         self.note_change();
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable()
             && (self.vtable().has_start || activity != Activity::StartHook)
         {
@@ -255,10 +238,8 @@ impl Turn<'_> {
         &mut self,
         poll: impl FnOnce(&mut Self) -> Poll<Outcome>,
     ) -> Poll<Outcome> {
-        #[cfg(feature = "persistence")]
         let _gated = self.vtable().is_durable().then(|| self.enter_step());
         let polled = poll(self);
-        #[cfg(feature = "persistence")]
         if polled.is_pending() && self.vtable().is_durable() {
             return self.cancel_after_failed_read();
         }
@@ -269,7 +250,6 @@ impl Turn<'_> {
     #[inline]
     pub(in crate::actor::cell) fn after_future(&mut self, outcome: Outcome) -> Outcome {
         self.after_user_code();
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             return self.end_step(outcome);
         }
@@ -279,7 +259,6 @@ impl Turn<'_> {
     /// Precedes the cancellation of whatever is running. `fault` is what its caller is told.
     #[inline]
     pub(in crate::actor::cell) fn before_cancel(&mut self, fault: Option<AskFault>) {
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             self.roll_back(fault);
         }
@@ -298,7 +277,6 @@ impl Turn<'_> {
     /// Returns `true` if it has begun to load the state. The start hook then follows the load.
     #[inline]
     pub(in crate::actor::cell) fn intercept_start(&mut self) -> bool {
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             // The new gate must wait for the writes of the previous one.
             self.unpark_session();
@@ -314,14 +292,12 @@ impl Turn<'_> {
     #[inline]
     pub(in crate::actor::cell) fn after_recovery(&mut self, outcome: Outcome) {
         debug_assert!(self.vtable().is_durable(), "only durable actors recover");
-        #[cfg(feature = "persistence")]
         self.recovered(outcome);
     }
 
     /// Returns `true` if the work of `phase` must wait until the store wakes the actor.
     #[inline]
     pub(in crate::actor::cell) fn phase_awaits_store(&mut self, phase: Phase) -> bool {
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             return match phase {
                 // These hooks are steps, so they must not see the changes of an undecided transaction.
@@ -336,7 +312,6 @@ impl Turn<'_> {
     /// Returns `true` if it has replaced the instance after an abort, which is no restart.
     #[inline]
     pub(in crate::actor::cell) fn intercept_rebuild(&mut self) -> bool {
-        #[cfg(feature = "persistence")]
         if self.rebuild_transient_fields() {
             return true;
         }
@@ -346,7 +321,6 @@ impl Turn<'_> {
     /// After a start hook, returns `true` if it ran for such a replacement.
     #[inline]
     pub(in crate::actor::cell) fn is_undoing_a_step(&mut self) -> bool {
-        #[cfg(feature = "persistence")]
         if self.has_savepoint() {
             return true;
         }
@@ -380,7 +354,6 @@ impl Turn<'_> {
     /// Precedes the decision on the stop hook, which must not see a state that may never be committed.
     #[inline]
     pub(in crate::actor::cell) fn before_stop_hook(&mut self) {
-        #[cfg(feature = "persistence")]
         if self.vtable().is_durable() {
             self.leave_admission_queue();
             if self.is_state_lost() {
@@ -398,7 +371,6 @@ pub(in crate::actor::cell) fn start_hook_or_recovery<'a>(
     parts: Parts<'a>,
     slot: HookSlot<'a>,
 ) -> Step<'a> {
-    #[cfg(feature = "persistence")]
     if activity == Activity::Recovery
         && let Some(durable) = &vtable.durable
     {

@@ -14,13 +14,11 @@ use crate::actor::cell::backlog::Origin;
 use crate::actor::cell::turn::Turn;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::remoting::transport::InboundCall;
-#[cfg(feature = "persistence")]
 use crate::actor::step::{Access, Fact, Gate};
 use crate::base::panic::contain;
 
 /// The most consecutive activations whose stop refreshes the views. A start hook can make other actors
 /// call the grain, so calls do not prove that it is in use.
-#[cfg(feature = "persistence")]
 const STOP_REFRESHES: u32 = 8;
 
 /// Runs the call hook for a subscription.
@@ -38,15 +36,12 @@ pub(crate) trait Subscribers: Send + Sync {
     fn broadcast(&self, name: &'static str, value: Bytes) -> Result<(), SendFault>;
 
     /// Passes the step's broadcasts to its gate.
-    #[cfg(feature = "persistence")]
     fn end_step(self: Arc<Self>);
 
     /// Ends all subscriptions with [`SendFault::GrainDeleted`].
-    #[cfg(feature = "persistence")]
     fn end_as_deleted(&self);
 
     /// Replaces the number of consecutive activations whose stop has refreshed the views.
-    #[cfg(feature = "persistence")]
     fn swap_stop_refreshes(&self, count: u32) -> u32;
 
     fn callers(&self) -> Vec<Caller>;
@@ -61,13 +56,10 @@ pub(in crate::actor::cell) struct Subscribed {
     /// The state may have changed since the subscriptions were checked.
     has_changed: bool,
     /// The number of activations right before this one whose stop has refreshed the views.
-    #[cfg(feature = "persistence")]
     stop_refreshes: u32,
     /// Someone other than a subscriber has called this activation.
-    #[cfg(feature = "persistence")]
     was_called: bool,
     /// The latest message is from a subscriber, and no step has committed since.
-    #[cfg(feature = "persistence")]
     is_view_read: bool,
 }
 
@@ -90,11 +82,8 @@ impl Turn<'_> {
             return;
         }
         self.extras().observer.get_or_insert_default().subscribed = Some(Subscribed {
-            #[cfg(feature = "persistence")]
             stop_refreshes: subscribers.swap_stop_refreshes(0),
-            #[cfg(feature = "persistence")]
             was_called: false,
-            #[cfg(feature = "persistence")]
             is_view_read: false,
             subscribers,
             has_changed: false,
@@ -111,14 +100,12 @@ impl Turn<'_> {
         let Some(owner) = self.base().owner().cloned() else {
             return call.refuse(AskFault::Refused("only a grain can be watched".into()));
         };
-        #[cfg(feature = "persistence")]
         let step = self
             .vtable()
             .is_durable()
             .then(|| self.open_step(Access::Read));
         owner.subscribe(call, &mut |info| self.permits_subscriber(info));
         self.attach_subscribers();
-        #[cfg(feature = "persistence")]
         if step.is_some() {
             drop(self.end_step(Ok(())));
         }
@@ -165,7 +152,6 @@ impl Turn<'_> {
     }
 
     /// A handler that takes `&self` can still emit events, or delete the state.
-    #[cfg(feature = "persistence")]
     pub(super) fn before_commit(&mut self, gate: &dyn Gate, access: Access) {
         if let Some(subscribed) = self.subscribed() {
             let has_changed = gate.step().has_emitted_or_deleted;
@@ -178,19 +164,16 @@ impl Turn<'_> {
         }
     }
 
-    #[cfg(feature = "persistence")]
     pub(super) fn set_view_read(&mut self, is_view_read: bool) {
         if let Some(subscribed) = self.subscribed() {
             subscribed.is_view_read = is_view_read;
         }
     }
 
-    #[cfg(feature = "persistence")]
     pub(super) fn has_subscribers(&mut self) -> bool {
         self.subscribed().is_some()
     }
 
-    #[cfg(feature = "persistence")]
     pub(super) fn note_ordinary_call(&mut self) {
         if let Some(subscribed) = self.subscribed() {
             subscribed.was_called = true;
@@ -199,7 +182,6 @@ impl Turn<'_> {
 
     /// Refreshes the views if a stop or passivation hook changes the stored state. Their reads go to
     /// the next activation, which starts after the commit.
-    #[cfg(feature = "persistence")]
     pub(super) fn report_change_at_stop(&mut self, gate: &dyn Gate, access: Access) {
         use crate::actor::cell::Activity;
 
@@ -228,7 +210,6 @@ impl Turn<'_> {
     }
 
     /// The check comes first, so that a caller who loses access in a step gets none of its broadcasts.
-    #[cfg(feature = "persistence")]
     pub(super) fn after_step(&mut self) {
         if let Some(subscribed) = self.subscribed() {
             let subscribers = Arc::clone(&subscribed.subscribers);

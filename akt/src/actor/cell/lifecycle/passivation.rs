@@ -47,7 +47,6 @@ pub(crate) struct Idle {
     when: Passivation,
     pub(in crate::actor::cell) paused: bool,
     /// Whether a repeating schedule has been created for this activation of a grain.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(in crate::actor::cell) has_schedule: bool,
     /// The processed-message count at the last check.
     seen: u64,

@@ -41,12 +41,10 @@ pub(crate) type Then = Box<dyn FnOnce(Parts<'_>, Option<Box<dyn Any + Send>>) + 
 pub(crate) struct Wait {
     pub(crate) then: Then,
     /// Identifies the closure in the user's code, if there is one.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     pub(crate) callback: Option<TypeId>,
     /// Whether other messages have to wait for it.
     pub(crate) exclusive: bool,
     /// It is a pipe that a moving grain need not finish.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) is_interruptible: bool,
     /// It is a pipe that a shutdown waits for, and counts if it cannot.
     pub(crate) is_accepted_work: bool,
@@ -77,7 +75,6 @@ pub(crate) struct Work {
     pub(crate) exclusive: u32,
     pub(crate) timers: Timers,
     pub(super) setup: Option<Box<Setup>>,
-    #[cfg(feature = "persistence")]
     pub(super) start: Option<Box<super::hosted::steps::StartWork>>,
 }
 
@@ -211,7 +208,6 @@ impl<A> Ctx<A> {
         if let Some(work) = &mut extras.work {
             work.backlog.release(Reason::WrongState);
             work.backlog.release(Reason::StoredCall);
-            #[cfg(feature = "persistence")]
             if let Some(start) = &mut work.start {
                 start.note_state_set();
             }

@@ -51,14 +51,12 @@ pub(crate) struct Ticks {
 /// The times of day at which a timer ticks. It can also fire in between, to read the clock.
 pub(crate) trait Calendar: Send {
     /// Returns when the timer must fire.
-    #[cfg_attr(not(feature = "cron"), allow(dead_code))]
     fn alarm(&self) -> Instant;
 
     /// Moves past the ticks that are due.
     fn advance(&mut self) -> Ticks;
 
     /// Returns a text that is equal for calendars with the same ticks.
-    #[cfg_attr(not(feature = "persistence"), allow(dead_code))]
     fn description(&self) -> &str;
 }
 
@@ -69,7 +67,6 @@ pub(crate) enum Trigger {
         due: Instant,
         interval: Duration,
     },
-    #[cfg_attr(not(feature = "cron"), allow(dead_code))]
     Calendar(Box<dyn Calendar>),
     /// Whenever an attached stream may have an item.
     Stream(Box<Attachment>),
@@ -81,7 +78,6 @@ impl Trigger {
     }
 
     /// Returns `true` if both repeat in the same way, or not at all.
-    #[cfg(feature = "persistence")]
     fn repeats_like(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Once, Self::Once) => true,
@@ -148,7 +144,6 @@ pub(crate) struct Timers {
     displaced: Option<Box<Numbered<Entry>>>,
 }
 
-#[cfg(feature = "persistence")]
 impl Timers {
     pub(in crate::actor::cell) fn has_number(&self, number: u64) -> bool {
         self.by_number.contains(number)

@@ -19,7 +19,6 @@ use super::future::{HookSlot, Slot, Step};
 use super::{Base, Cell, Head, run};
 use crate::actor::call::caller::CallInfo;
 use crate::actor::cell::Activity;
-#[cfg(feature = "persistence")]
 use crate::actor::cell::hosted::steps::DurableVTable;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::context::Ctx;
@@ -61,7 +60,6 @@ pub(crate) struct CellVTable {
     pub(in crate::actor::cell) new_message: fn(Option<Signal>, WithMessage<'_>),
     pub(in crate::actor::cell) failure: fn(Box<dyn Error + Send + Sync>) -> ErasedFailure,
     pub(in crate::actor::cell) state_name: fn(u8) -> &'static str,
-    #[cfg(feature = "persistence")]
     pub(in crate::actor::cell) durable: Option<DurableVTable>,
     pub(crate) name: fn() -> WireName,
     pub(crate) type_name: fn() -> &'static str,
@@ -117,7 +115,6 @@ impl<A: Actor> VTableOf<A> {
         new_message: new_message::<A::Protocol>,
         failure: ErasedFailure::from_error::<A::Fault>,
         state_name: state_name::<A::State>,
-        #[cfg(feature = "persistence")]
         durable: DurableVTable::of::<A>(),
         name: A::Protocol::name,
         type_name: type_name::<A>,
@@ -155,17 +152,9 @@ impl<A: Actor> VTableOf<A> {
 }
 
 impl CellVTable {
-    #[cfg(feature = "persistence")]
     #[inline]
     pub(in crate::actor::cell) fn is_durable(&self) -> bool {
-        self.durable.is_some()
-    }
-
-    #[cfg(not(feature = "persistence"))]
-    #[inline]
-    #[allow(clippy::unused_self, reason = "it is used with `persistence`")]
-    pub(in crate::actor::cell) fn is_durable(&self) -> bool {
-        false
+        cfg!(feature = "persistence") && self.durable.is_some()
     }
 
     #[cfg_attr(not(debug_assertions), inline(always))]

@@ -61,7 +61,6 @@ pub(super) struct Settings {
     pub(super) environment_may_change_schema: bool,
     pub(super) pools: PoolSettings,
     /// All parameters but `schema`. A store and a key store share connections if theirs are equal.
-    #[cfg_attr(not(feature = "encryption"), allow(dead_code))]
     pub(super) identity: Parameters,
 }
 

@@ -40,7 +40,6 @@ pub(crate) type Finding = Result<Option<String>, DataError>;
 
 /// The values that a kind's state holds in encoded form, as a saga's journal does.
 #[derive(Clone, Copy)]
-#[cfg_attr(not(feature = "saga"), allow(dead_code))]
 pub(crate) struct Embedded {
     pub(crate) types: fn() -> Vec<WireType>,
     pub(crate) check: for<'a> fn(&'a ValueCheck, &'a StoredEntity) -> BoxFuture<'a, Finding>,

@@ -22,10 +22,6 @@ pub(crate) enum Plan {
         first: Duration,
         interval: Duration,
     },
-    #[cfg_attr(
-        not(feature = "cron"),
-        allow(dead_code, reason = "only cron schedules use the wall clock")
-    )]
     Calendar {
         /// The initial delay, during which the timetable is ignored.
         after: Duration,

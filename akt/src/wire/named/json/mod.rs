@@ -7,8 +7,6 @@
 //! For HTTP, a type that implements serde's traits is converted by that code instead, with everything
 //! inside it. Only its description for OpenAPI and TypeScript interprets the attributes.
 
-#![cfg_attr(not(feature = "http"), allow(dead_code))]
-
 mod brackets;
 mod converter;
 #[cfg(feature = "http")]

@@ -153,7 +153,6 @@ impl UnknownFields {
     }
 
     /// Returns the names of the fields that the writer has set.
-    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(crate) fn set_names(&self) -> BTreeSet<String> {
         let mut all = self.dropped.clone();
         all.add(self.root.clone());
