@@ -88,7 +88,7 @@ impl Remote {
     /// If the nodes run different versions of the actor, messages whose types differ are serialized
     /// by field name. Calls that still cannot be deserialized fail with
     /// [`Incompatible`](crate::actor::AskError::Incompatible). Missing methods are logged as a
-    /// warning, and calls to them fail with [`Refused`](crate::actor::AskError::Refused).
+    /// warning, and calls to them fail with [`UnknownHandler`](crate::actor::SendFault::UnknownHandler).
     ///
     /// # Errors
     /// Returns [`LookupError`] if the actor does not exist, has a different type or has no matching

@@ -1,12 +1,16 @@
 //! Reports of datacenters that disagree on a grain's home, and of homes that have changed.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use akt::admin::Admin;
 use akt::grain::GrainKind;
-use akt::persistence::MemoryStore;
+use akt::persistence::store::StoreFuture;
+use akt::persistence::{MemoryStore, StoreError, StoreErrorKind};
 use akt::prelude::*;
 use akt_tests::support::Warnings;
+use akt_tests::wrapper::{Hooks, Wrapper};
 
 use crate::admin::http::send;
 use crate::datacenter::fixtures::*;
@@ -165,4 +169,64 @@ async fn dropped_field_is_erased_only_in_its_home() {
     let first = start(node().grain::<Wallet>()).await;
     first.grain::<Wallet>(0).add().await.unwrap_err();
     first.grain::<Wallet>(1).add().await.unwrap();
+}
+
+static HAS_RUNG: AtomicBool = AtomicBool::new(false);
+
+#[grain(key = u64, name = "Alarm", durable)]
+#[derive(Default)]
+struct Alarm {
+    rings: u64,
+}
+
+#[handlers]
+impl Alarm {
+    #[handler]
+    pub fn set(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.reminder("ring")
+            .once(Duration::from_secs(2), |alarm| alarm.ring());
+    }
+
+    #[handler]
+    pub fn ring(&mut self) {
+        self.rings += 1;
+        HAS_RUNG.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Makes a node lose every race for due records.
+struct NeverClaims;
+
+impl Hooks for NeverClaims {
+    fn before(&self, operation: &'static str, _: usize) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            if operation == "claim" {
+                return Err(StoreError::new(StoreErrorKind::Unavailable, "no claims"));
+            }
+            Ok(())
+        })
+    }
+}
+
+#[tokio::test]
+async fn reminder_that_another_datacenter_claims_wakes_its_grain() {
+    let store = MemoryStore::new();
+    let node = |local, plane| {
+        let kind = GrainKind::<Alarm>::default().home(|_| "us");
+        bare(config(local, plane).trust(["eu", "us"])).grain_kind(kind)
+    };
+    let us_store = || Wrapper::new(Arc::new(store.clone()), NeverClaims);
+    let first_plane = plane();
+    let us = start(node("us", &first_plane).store(us_store())).await;
+    us.grain::<Alarm>(1).set().await.unwrap();
+    // The node that has set the reminder would wake the grain itself.
+    us.shutdown().await;
+
+    let plane = plane();
+    let _nodes = pair(
+        node("eu", &plane).store(store.clone()),
+        node("us", &plane).store(us_store()),
+    )
+    .await;
+    until("the reminder", || HAS_RUNG.load(Ordering::Relaxed)).await;
 }

@@ -68,7 +68,7 @@ impl CallKind {
         !matches!(self, Self::Plain | Self::ViewRead | Self::Subscribe)
     }
 
-    /// Returns `true` if neither a client nor another datacenter may send the call.
+    /// Returns `true` if no client may send the call. Another datacenter may only send `Wake`.
     pub(crate) fn is_only_for_members(&self) -> bool {
         match self {
             Self::Plain

@@ -206,7 +206,10 @@ impl Inbound {
     fn read_kind(&self, call: &mut InboundCall) -> Result<(), AskFault> {
         let kind = kind::decode(&mut call.body, call.method, call.form)
             .map_err(|malformed| AskFault::Decode(malformed.to_string().into()))?;
-        if kind.is_only_for_members() && self.caller.permissions != Permissions::MEMBER {
+        // A datacenter that shares the store also claims the due records of this one's grains.
+        let is_trusted = self.caller.permissions == Permissions::MEMBER
+            || (kind.is_wake() && self.peer.is_foreign());
+        if kind.is_only_for_members() && !is_trusted {
             tracing::debug!(peer = %self.from, "call refused: only a member may send its kind");
             self.core.stats.denied();
             return Err(SendFault::Unauthorized.into());
