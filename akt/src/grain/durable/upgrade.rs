@@ -160,6 +160,14 @@ impl<'a> Pass<'a> {
 
     /// Continues for a short time, and returns `None` after the last grain.
     pub(crate) async fn run_batch(&mut self, cursor: Cursor) -> Result<Option<Cursor>, DataError> {
+        let result = self.visit_batch(cursor).await;
+        if let Err(DataError::Store(error)) = &result {
+            self.progress.fail(error);
+        }
+        result
+    }
+
+    async fn visit_batch(&mut self, cursor: Cursor) -> Result<Option<Cursor>, DataError> {
         self.check_hosts()?;
         if matches!(self.command, Command::EraseDropped { is_forced: false })
             && let Some(field) = self.kind.dropped_field_in_use().await?

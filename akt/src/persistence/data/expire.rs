@@ -83,7 +83,17 @@ struct Sweeps {
     poll: RowPoll,
 }
 
+impl Sweeps {
+    fn pause(&self) -> Duration {
+        (self.interval / 4).min(EXPIRY_POLL_INTERVAL)
+    }
+}
+
 impl Job for Sweeps {
+    fn max_retry_delay(&self) -> Duration {
+        self.pause()
+    }
+
     async fn step(&mut self, progress: &JobProgress) -> Result<(), StoreError> {
         let slack = std::mem::take(&mut self.slack);
         let page = self.kind.sweep_page(
@@ -98,7 +108,7 @@ impl Job for Sweeps {
             error => format::rejected(error),
         })?;
         if !has_more {
-            let pause = (self.interval / 4).min(EXPIRY_POLL_INTERVAL);
+            let pause = self.pause();
             self.slack = self.kind.journal.poll_slack().min(pause / 2);
             progress.idle(time::sleep(pause - self.slack)).await;
         }

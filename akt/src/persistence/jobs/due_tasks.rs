@@ -27,6 +27,8 @@ struct DueTasks<'a> {
     journal: &'a Journal,
     system: &'a ActorSystem,
     timer: PollTimer,
+    /// The error of a task, and the end of the claim that hides it.
+    failure: Option<(StoreError, u64)>,
 }
 
 impl Journal {
@@ -54,6 +56,7 @@ async fn run(name: &'static str, cleanup: Cleanup, journal: &Journal, system: &A
         journal,
         system,
         timer: PollTimer::default(),
+        failure: None,
     };
     let progress = journal.jobs.start(name, "");
     // A starting node has more urgent work for the store.
@@ -79,22 +82,30 @@ impl Job for DueTasks<'_> {
             Cleanup::Records => EXPIRY_KIND,
             Cleanup::Entries => GENERATIONS_KIND,
         };
-        let claim = Claim::new(owners, now, now + millis(EXPIRY_CLAIM), STORE_PAGE);
+        let until = now + millis(EXPIRY_CLAIM);
+        let claim = Claim::new(owners, now, until, STORE_PAGE);
         let claimed = journal.poll_claim(journal.poll_slack(), claim).await?;
 
         let mut kinds = claimed.keys;
         kinds.sort();
         kinds.dedup();
+        self.failure
+            .take_if(|(_, hidden_until)| *hidden_until <= now);
         for kind in kinds {
-            match self.cleanup {
-                Cleanup::Records => {
-                    expiry::run_due(&*connection.store, kind, now, progress).await?
-                }
+            let result = match self.cleanup {
+                Cleanup::Records => expiry::run_due(&*connection.store, kind, now, progress).await,
                 // Only names matter here, and they are not encrypted.
                 Cleanup::Entries => {
-                    generations::run_due(&*connection.unencrypted, kind, progress).await?
+                    generations::run_due(&*connection.unencrypted, kind, progress).await
                 }
+            };
+            // One kind must not hold up the others.
+            if let Err(error) = result {
+                self.failure = Some((error, until));
             }
+        }
+        if let Some((error, _)) = &self.failure {
+            return Err(error.clone());
         }
         progress
             .idle(self.wait(time_until(claimed.next, now)))

@@ -219,6 +219,10 @@ impl KeySweep {
 }
 
 impl Job for KeySweep {
+    fn max_retry_delay(&self) -> Duration {
+        self.pause()
+    }
+
     async fn step(&mut self, progress: &JobProgress) -> Result<(), StoreError> {
         if !self.sweep_page(progress).await? {
             let count = std::mem::take(&mut self.deleted);

@@ -13,7 +13,7 @@ use crate::base::time::{self, Instant};
 pub(crate) enum JobState {
     Running,
     Idle,
-    /// The latest step has failed, and is repeated.
+    /// The latest step has failed.
     Failing,
     Stopped,
 }
@@ -63,7 +63,7 @@ impl Jobs {
     }
 }
 
-/// A job's row. Dropping it marks the job as stopped.
+/// A job's row. Dropping it marks the job as stopped, unless it has failed.
 pub(crate) struct JobProgress(SharedReport);
 
 impl JobProgress {
@@ -88,14 +88,14 @@ impl JobProgress {
         self.recover(JobState::Running);
     }
 
-    pub(super) fn fail(&self, error: &StoreError) {
+    pub(crate) fn fail(&self, error: &StoreError) {
         let mut report = self.0.lock();
         report.state = JobState::Failing;
         // An outage is reported elsewhere.
         if !error.is_transient() && !std::mem::replace(&mut report.is_logged, true) {
             let JobReport { job, subject, .. } = report.clone();
             drop(report);
-            tracing::warn!(job, subject, error = %Sanitized(error), "a background job failed; retrying");
+            tracing::warn!(job, subject, error = %Sanitized(error), "a background job failed");
         }
     }
 
@@ -108,6 +108,9 @@ impl JobProgress {
 
 impl Drop for JobProgress {
     fn drop(&mut self) {
-        self.0.lock().state = JobState::Stopped;
+        let mut report = self.0.lock();
+        if report.state != JobState::Failing {
+            report.state = JobState::Stopped;
+        }
     }
 }

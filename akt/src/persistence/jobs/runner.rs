@@ -1,13 +1,13 @@
 //! Repeats the steps of a background job, and waits after those that fail.
 
+use std::time::Duration;
+
 use super::progress::JobProgress;
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{STORE_RETRY, STORE_TIMEOUT};
 use crate::base::time;
 use crate::dispatch::task;
-
-const ERROR_BACKOFF: Backoff = Backoff::exponential(STORE_RETRY, STORE_TIMEOUT);
 
 /// Work on a store that any host can continue, because its cursor is in that store.
 pub(crate) trait Job: Send {
@@ -18,11 +18,17 @@ pub(crate) trait Job: Send {
         &mut self,
         progress: &JobProgress,
     ) -> impl Future<Output = Result<(), StoreError>> + Send;
+
+    /// Returns the longest wait after a failed step.
+    fn max_retry_delay(&self) -> Duration {
+        STORE_TIMEOUT
+    }
 }
 
 /// Runs `job` until the future is dropped.
 pub(crate) async fn run(mut job: impl Job, progress: JobProgress) {
-    let mut delays = ERROR_BACKOFF.delays();
+    let backoff = Backoff::exponential(STORE_RETRY, job.max_retry_delay().max(STORE_RETRY));
+    let mut delays = backoff.delays();
     loop {
         match Box::pin(job.step(&progress)).await {
             Ok(()) => {
@@ -41,7 +47,6 @@ pub(crate) async fn run(mut job: impl Job, progress: JobProgress) {
 #[cfg(test)]
 mod tests {
     use std::future::pending;
-    use std::time::Duration;
 
     use super::*;
     use crate::persistence::jobs::progress::{JobState, Jobs};
