@@ -508,9 +508,10 @@ async fn unsupported_calls_are_refused_without_effect() {
         .transaction((a.add(1), b.text(20_000)))
         .idempotency_key("k");
     unsupported(large.await, "too large");
-    unsupported(
-        node.transaction(a.add(1)).idempotency_key("").await,
-        "1 to 256 bytes",
+    let empty = node.transaction(a.add(1)).idempotency_key("").await;
+    assert!(
+        matches!(empty, Err(TransactionError::InvalidKey(_))),
+        "{empty:?}"
     );
     let nested = b.nest().await.unwrap();
     assert!(nested.contains("cannot await a transaction"), "{nested}");
