@@ -197,7 +197,7 @@ const _: () = {
                         })
                 }
                 __CacheProtocol::__Inbound(__call) => {
-                    ::akt::__private::inbound_priority::<
+                    ::akt::__private::inbound_options::<
                         Self,
                     >(
                         __call,
@@ -205,7 +205,7 @@ const _: () = {
                             (
                                 "drop_all",
                                 ::core::option::Option::Some(__method_drop_all),
-                                3,
+                                ::akt::__private::HandlerOptions::PLAIN.priority(3),
                             ),
                         ],
                     )

@@ -181,13 +181,23 @@ const _: () = {
                     ::akt::__private::HandlerOptions::PLAIN.reentrant().priority({ 255 })
                 }
                 __DoorProtocol::__Inbound(__call) => {
-                    ::akt::__private::inbound_priority::<
+                    ::akt::__private::inbound_options::<
                         Self,
                     >(
                         __call,
                         &[
-                            ("slam", ::core::option::Option::Some(__method_slam), 3),
-                            ("state", ::core::option::Option::Some(__method_state), 255),
+                            (
+                                "slam",
+                                ::core::option::Option::Some(__method_slam),
+                                ::akt::__private::HandlerOptions::PLAIN.priority(3),
+                            ),
+                            (
+                                "state",
+                                ::core::option::Option::Some(__method_state),
+                                ::akt::__private::HandlerOptions::PLAIN
+                                    .reentrant()
+                                    .priority(255),
+                            ),
                         ],
                     )
                 }

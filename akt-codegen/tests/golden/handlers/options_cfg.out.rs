@@ -115,6 +115,21 @@ const _: () = {
                 __DoorProtocol::Alarm { .. } => {
                     ::akt::__private::HandlerOptions::PLAIN.reentrant()
                 }
+                __DoorProtocol::__Inbound(__call) => {
+                    ::akt::__private::inbound_options::<
+                        Self,
+                    >(
+                        __call,
+                        &[
+                            #[cfg(feature = "fire")]
+                            (
+                                "alarm",
+                                ::core::option::Option::Some(__method_alarm),
+                                ::akt::__private::HandlerOptions::PLAIN.reentrant(),
+                            ),
+                        ],
+                    )
+                }
                 __DoorProtocol::__Carried(__carried) => {
                     ::akt::__private::Protocol::manner(&__carried.0)
                 }
