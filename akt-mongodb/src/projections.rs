@@ -22,7 +22,7 @@ use mongodb::options::Hint;
 use mongodb::{ClientSession, Collection};
 
 use crate::backend::Backend;
-use crate::error::{DUPLICATE_KEY, code, corrupt, invalid, read_error, write_error};
+use crate::error::{DUPLICATE_KEY, code, corrupt, read_error, write_error};
 use crate::guards::Round;
 use crate::layout::{self, binary, int};
 use crate::query::{Documents, QUERY_IDS, Query, current, run_concurrently};

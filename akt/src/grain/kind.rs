@@ -179,6 +179,15 @@ impl SpawnOptions {
 }
 
 impl Registration {
+    /// Returns `true` if a sweep deletes the grains that are not written for a while.
+    #[cfg_attr(not(feature = "persistence"), allow(clippy::unused_self))]
+    pub(super) fn expires(&self) -> bool {
+        #[cfg(feature = "persistence")]
+        return self.expiry.lifetime.is_some() && !self.expiry.only_removes_rows;
+        #[cfg(not(feature = "persistence"))]
+        false
+    }
+
     pub(super) fn name(&self) -> WireName {
         (self.vtable.name)()
     }

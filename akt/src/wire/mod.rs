@@ -99,7 +99,7 @@ pub(crate) use named::{
 };
 pub(crate) use named::{Marking, SetArguments};
 pub(crate) use redaction::may_show_redacted;
-#[cfg(all(feature = "cluster", feature = "persistence"))]
+#[cfg(feature = "persistence")]
 pub(crate) use schema::Member;
 pub use schema::Schema;
 #[cfg_attr(not(feature = "persistence"), allow(unused_imports))]

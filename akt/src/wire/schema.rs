@@ -276,7 +276,7 @@ impl WireType {
         Some(xxhash_rust::const_xxh3::xxh3_64(&description))
     }
 
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "persistence")]
     pub(crate) fn fingerprint(self) -> u64 {
         let mut schema = SchemaWriter::default();
         (self.describe)(&mut schema);
@@ -284,7 +284,7 @@ impl WireType {
     }
 
     /// Returns the outlines of the messages in this type, at any depth.
-    #[cfg(all(feature = "cluster", feature = "persistence"))]
+    #[cfg(feature = "persistence")]
     pub(crate) fn messages(self) -> Vec<Outline> {
         let mut messages = Vec::new();
         let mut seen = std::collections::BTreeSet::new();

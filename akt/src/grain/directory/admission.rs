@@ -44,7 +44,6 @@ impl EntryAdmission {
         self.permit.lock().take().map(|permit| *permit)
     }
 
-    #[cfg(feature = "persistence")]
     pub(in crate::grain) fn set_mailbox_delay(&self, delay: Duration) {
         let millis = u32::try_from(delay.as_millis()).unwrap_or(u32::MAX);
         // Load first to avoid invalidating the cache line on other cores.

@@ -166,7 +166,6 @@ impl Owner for Entry {
         self.generation.store(SUPERSEDED, Ordering::Relaxed);
     }
 
-    #[cfg(feature = "persistence")]
     fn contests(&self) -> u32 {
         // No other node can serve a strict grain while its lease is valid.
         if self.is_strict {
@@ -176,7 +175,6 @@ impl Owner for Entry {
         }
     }
 
-    #[cfg(feature = "persistence")]
     fn stored_key(&self) -> Vec<u8> {
         self.key_bytes()
     }
@@ -200,7 +198,6 @@ impl Owner for Entry {
         }
     }
 
-    #[cfg(feature = "persistence")]
     fn expected_hang_up(&self, requester: &dyn Requester) -> Option<crate::base::time::Instant> {
         self.host.upgrade()?.expected_hang_up(requester)
     }
@@ -227,17 +224,14 @@ impl Owner for Entry {
         }
     }
 
-    #[cfg(feature = "persistence")]
     fn take_permit(&self) -> Option<crate::actor::admission::Permit> {
         self.admission.take_permit()
     }
 
-    #[cfg(feature = "persistence")]
     fn set_mailbox_delay(&self, delay: std::time::Duration) {
         self.admission.set_mailbox_delay(delay);
     }
 
-    #[cfg(feature = "persistence")]
     fn note_writer(&self, method: &str) {
         if let Some(host) = self.host.upgrade() {
             host.writers.insert(method);
@@ -252,18 +246,15 @@ impl Owner for Entry {
         self.host.upgrade()?.live.subscribers(self)
     }
 
-    #[cfg(feature = "persistence")]
     fn stays_deleted(&self) -> &AtomicBool {
         &self.stays_deleted
     }
 
-    #[cfg(feature = "persistence")]
     fn expires(&self) -> bool {
         let kind = self.host.upgrade().and_then(|host| host.kind.clone());
-        kind.is_some_and(|kind| kind.expiry.lifetime.is_some() && !kind.expiry.only_removes_rows)
+        kind.is_some_and(|kind| kind.expires())
     }
 
-    #[cfg(feature = "persistence")]
     fn is_from_earlier_subscriber(&self, call: &InboundCall) -> bool {
         crate::grain::live::is_from_earlier_subscriber(call)
     }
@@ -361,7 +352,6 @@ impl Entry {
     }
 
     /// Returns `true` if a caller is waiting for a reply from a durable activation.
-    #[cfg(feature = "persistence")]
     pub(in crate::grain) fn has_open_replies(&self) -> bool {
         self.open_replies.load(Ordering::Relaxed) > 0
     }

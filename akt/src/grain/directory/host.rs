@@ -508,7 +508,6 @@ impl Host {
         was_here
     }
 
-    #[cfg(feature = "persistence")]
     pub(in crate::grain) fn is_durable(&self) -> bool {
         self.vtable.is_durable
     }

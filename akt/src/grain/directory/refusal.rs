@@ -34,7 +34,6 @@ impl Writers {
         Self(handlers.collect())
     }
 
-    #[cfg(feature = "persistence")]
     pub(in crate::grain) fn insert(&self, name: &str) {
         // Load first to avoid invalidating the cache line on other cores.
         if let Some(handler) = self.0.iter().find(|handler| handler.method.name == name)

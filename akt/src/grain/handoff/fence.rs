@@ -83,7 +83,6 @@ impl Fence {
         self.contested.notify_one();
     }
 
-    #[cfg(feature = "persistence")]
     pub(in crate::grain) fn contests(&self) -> u32 {
         self.contests.load(Ordering::Acquire)
     }
@@ -93,7 +92,6 @@ impl Fence {
     }
 
     /// Waits for the next [`Contest`]. Only one task may call this.
-    #[cfg(feature = "persistence")]
     pub(in crate::grain) async fn next_contest(&self) -> Contest {
         self.contested.notified().await;
         if self.has_contest_ended.swap(false, Ordering::AcqRel) {

@@ -33,7 +33,6 @@ mod watch;
 pub use broadcast::{Broadcast, Broadcasts, Received};
 pub(crate) use inbox::{Notice, Payload};
 pub(crate) use proto::broadcast_method;
-#[cfg(feature = "persistence")]
 pub(super) use proto::is_from_earlier_subscriber;
 pub(super) use proto::subscribed_method;
 pub(super) use registry::{Registry, subscribe};

@@ -62,7 +62,6 @@ pub(in crate::grain) fn subscribed_method(call: &InboundCall) -> Option<String> 
 }
 
 /// Returns `true` if `call` renews a subscription, or is the read of a view, which follows one.
-#[cfg(feature = "persistence")]
 pub(in crate::grain) fn is_from_earlier_subscriber(call: &InboundCall) -> bool {
     call.kind().is_from_subscriber() && Subscribe::of(call).is_none_or(|request| request.is_renewal)
 }
@@ -133,21 +132,18 @@ impl Request for Unsubscribe {
 }
 
 /// Tells a grain's node that another member has changed the stored data.
-#[cfg(feature = "persistence")]
 #[derive(Serialize, Deserialize)]
 pub(super) struct Refresh {
     pub(super) kind: crate::wire::KindId,
     pub(super) key: Bytes,
 }
 
-#[cfg(feature = "persistence")]
 impl Request for Refresh {
     const NAME: &'static str = "akt.live.refresh";
     type Response = ();
 }
 
 #[cfg(test)]
-#[cfg(feature = "persistence")]
 mod tests {
     use super::*;
     use crate::wire::KindId;

@@ -13,9 +13,7 @@ use super::proto::{BROADCAST_PREFIX, Ending, Event, FeedId, Subscribe, Subscript
 use super::session::{Session, Sessions};
 use crate::actor::cell::services::Owner;
 use crate::actor::cell::subscribers::{Permits, Subscribers};
-#[cfg(feature = "persistence")]
 use crate::actor::step::output::Output;
-#[cfg(feature = "persistence")]
 use crate::actor::step::ticket::Ticket;
 use crate::actor::{AskFault, CallInfo, Caller, InboundCall, SendFault};
 use crate::base::time;
@@ -30,7 +28,6 @@ use crate::wire::KeyBytes;
 const PRESENCE_DELAY: Duration = Duration::from_millis(100);
 
 /// The most values that one durable step can broadcast.
-#[cfg(feature = "persistence")]
 const STEP_BROADCASTS: usize = 1024;
 
 #[derive(Default)]
@@ -85,7 +82,6 @@ pub(in crate::grain) fn subscribe(entry: &Entry, mut call: InboundCall, permits:
             });
         }
     };
-    #[cfg(feature = "persistence")]
     if let Some(ticket) = Ticket::current() {
         return ticket.hold(Output::Run(Box::new(finish)));
     }
@@ -174,11 +170,9 @@ pub(super) struct Feeds {
     state: Mutex<State>,
     emptied: Notify,
     presence_changed: Notify,
-    #[cfg(feature = "persistence")]
     held: Mutex<Vec<HeldBroadcast>>,
 }
 
-#[cfg(feature = "persistence")]
 struct HeldBroadcast {
     ticket: Ticket,
     name: &'static str,
@@ -193,7 +187,6 @@ struct State {
     uses_presence: bool,
     /// The sorted callers, unless they have changed since the grain last asked.
     viewers: Option<Vec<Caller>>,
-    #[cfg(feature = "persistence")]
     stop_refreshes: u32,
     is_retired: bool,
 }
@@ -361,7 +354,6 @@ impl Subscribers for Feeds {
     }
 
     fn broadcast(&self, name: &'static str, value: Bytes) -> Result<(), SendFault> {
-        #[cfg(feature = "persistence")]
         if let Some(ticket) = Ticket::current() {
             let mut held = self.held.lock();
             // A step that was rolled back leaves its values behind.
@@ -391,7 +383,6 @@ impl Subscribers for Feeds {
         Ok(())
     }
 
-    #[cfg(feature = "persistence")]
     fn end_step(self: Arc<Self>) {
         let held = std::mem::take(&mut *self.held.lock());
         for HeldBroadcast {
@@ -410,14 +401,12 @@ impl Subscribers for Feeds {
         }
     }
 
-    #[cfg(feature = "persistence")]
     fn end_as_deleted(&self) {
         for listed in self.list() {
             self.end(&listed.session, listed.id, Ending::Deleted);
         }
     }
 
-    #[cfg(feature = "persistence")]
     fn swap_stop_refreshes(&self, count: u32) -> u32 {
         std::mem::replace(&mut self.state.lock().stop_refreshes, count)
     }

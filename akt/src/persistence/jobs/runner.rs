@@ -82,7 +82,7 @@ mod tests {
         };
         let start = |subject, failures| {
             let job = Flaky { failures, pages: 3 };
-            tokio::spawn(run(job, jobs.start("test", subject)))
+            task::spawn(run(job, jobs.start("test", subject)))
         };
         let tasks = [start("healthy", 0), start("flaky", 3)];
 

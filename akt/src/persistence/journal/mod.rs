@@ -39,7 +39,7 @@ use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::actor::ReplySink;
 use crate::actor::admission::Admission;
 use crate::base::limits::{IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES};
-use crate::base::time::{self, Pulse};
+use crate::base::time::Pulse;
 use crate::dispatch::Handle;
 use crate::system::ActorSystem;
 
@@ -51,7 +51,7 @@ pub(crate) struct Journal {
     #[cfg(feature = "encryption")]
     encryption: Option<Arc<super::encryption::Encryption>>,
     #[cfg(feature = "encryption")]
-    clock: Arc<time::WallClock>,
+    clock: Arc<crate::base::time::WallClock>,
     connection: OnceCell<Connection>,
     pub(super) admission: Arc<Admission>,
     pub(super) dispatcher: Handle,

@@ -111,9 +111,7 @@ impl Turn<'_> {
                 .claim
                 .parts()
                 .is_none_or(|parts| parts.untyped().1.has_tasks());
-        let is_busy = is_busy
-            || (self.vtable().is_durable() && (self.awaits_flush() || self.has_savepoint()));
-        is_busy
+        is_busy || (self.vtable().is_durable() && (self.awaits_flush() || self.has_savepoint()))
     }
 
     /// No future may be parked.

@@ -125,7 +125,6 @@ impl Host {
 
     /// Returns the deadline by which admission control should judge a call to an active grain, if
     /// the store is overloaded for its client.
-    #[cfg(feature = "persistence")]
     pub(in crate::grain) fn expected_hang_up(&self, requester: &dyn Requester) -> Option<Instant> {
         let call = requester.arrival();
         if !self.is_store_saturated() || call.is_judged_by_node.load(Ordering::Relaxed) {
