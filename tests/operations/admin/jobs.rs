@@ -1,6 +1,9 @@
 //! The table of background jobs.
 
+use std::time::Duration;
+
 use akt::admin::Admin;
+use akt::grain::GrainKind;
 use akt::persistence::MemoryStore;
 use akt::prelude::*;
 use akt_tests::nodes::until;
@@ -9,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::admin::fixtures::{Api, TOKEN, column};
 
-#[grain(key = u8, name = "Pass", durable(expire_after = "1s"))]
+#[grain(key = u8, name = "Pass", durable)]
 #[derive(Default)]
 struct Pass {
     #[index]
@@ -31,7 +34,7 @@ fn jobs_report_their_progress() {
         .read_env(false)
         .handle_signals(false)
         .store(MemoryStore::new())
-        .grain::<Pass>()
+        .grain_kind(GrainKind::<Pass>::default().expire_after(Duration::from_secs(1)))
         .admin(Admin::builder().listen("127.0.0.1:0").token(TOKEN));
     let node = runtime.wait(node.start()).unwrap();
     let api = Api(node.admin().unwrap().local_addr().unwrap());

@@ -52,7 +52,7 @@ pub(crate) fn run(command: &CertCommand, output: Output) -> Result {
 /// differ during a rotation.
 fn authority(key: &KeyPair) -> CertificateParams {
     let id = ring::digest::digest(&ring::digest::SHA256, key.public_key_raw());
-    let id = hex::encode(&id.as_ref()[..8]);
+    let id = hex::encode(id.as_ref().get(..8).unwrap_or_default());
     let mut params = CertificateParams::default();
     params
         .distinguished_name
