@@ -137,7 +137,8 @@ fn folders_keep_their_rules(workspace: &Workspace) -> Vec<Violation> {
 fn is_module(code: &str, at: usize, word: &str) -> bool {
     let before = before(code, at);
     let rest = after(code, at, word);
-    let is_nested = before.ends_with("::") && !before.ends_with("self::");
+    let is_nested =
+        before.ends_with("::") && !before.ends_with("self::") && !before.ends_with("std::");
     let is_in_group = before.rsplit(';').next().is_some_and(|statement| {
         statement.contains("persistence::{") || statement.contains("grain::{")
     });
@@ -214,9 +215,9 @@ mod tests {
         tree.breaks(
             folders_keep_their_rules,
             [
-                ("akt/src/grain/directory/a.rs:1:", "`Owner` trait"),
-                ("akt/src/persistence/jobs/a.rs:1:", "activates no entity"),
                 ("akt/src/persistence/records/a.rs:1:", "does no I/O"),
+                ("akt/src/persistence/jobs/a.rs:1:", "activates no entity"),
+                ("akt/src/grain/directory/a.rs:1:", "`Owner` trait"),
             ],
         );
     }

@@ -12,7 +12,7 @@ use crate::base::limits::IDEMPOTENCY_TTL;
 use crate::persistence::DurableOptions;
 use crate::persistence::keys::key_scope::Owner;
 use crate::persistence::keys::renamed_keys;
-use crate::persistence::store::millis;
+use crate::persistence::store::{Record, RecordId, Write, millis};
 use crate::wire::MethodId;
 use crate::wire::inspect::{Composite, Field};
 
@@ -45,6 +45,16 @@ pub(in crate::persistence) struct KeyRecord {
     pub(in crate::persistence) owner: Option<Owner>,
     /// It belongs to a transaction, and a kind has been [renamed](renamed_keys) since.
     pub(in crate::persistence) precedes_rename: bool,
+}
+
+impl Write {
+    /// Returns the record in which this write stores the idempotency key of a transaction.
+    pub(crate) fn transaction_key(&self) -> Option<RecordId> {
+        let is_key = |record: &&Record| {
+            record.entity == self.entity && KeyRecord::is_of_transaction(&record.name)
+        };
+        self.put.iter().find(is_key).map(Record::id)
+    }
 }
 
 impl KeyRecord {

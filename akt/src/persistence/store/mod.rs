@@ -310,16 +310,6 @@ impl Write {
         own.chain(self.depends_on.iter().map(|id| (&id.entity, &id.name)))
     }
 
-    /// Returns the record in which this write stores the idempotency key of a transaction.
-    #[cfg(feature = "cluster")]
-    pub(crate) fn transaction_key(&self) -> Option<RecordId> {
-        let is_key = |record: &&Record| {
-            record.entity == self.entity
-                && super::records::key_record::KeyRecord::is_of_transaction(&record.name)
-        };
-        self.put.iter().find(is_key).map(Record::id)
-    }
-
     /// Returns the events with their numbers.
     pub fn numbered_events(&self) -> impl Iterator<Item = (u64, &Bytes)> {
         (self.last_event.saturating_sub(self.events.len() as u64) + 1..).zip(&self.events)
