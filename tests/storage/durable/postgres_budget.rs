@@ -171,7 +171,9 @@ async fn check_idle_node(key_database: &str, connections: usize, is_wrapped: boo
 
     // Only polling tells the idle node of another cluster's event and reminder.
     let keys = PostgresKeyStore::connect(&key_url).await.unwrap();
-    let other = builder(&*url).encryption(Encryption::new(MasterKey::new([1; 32]), keys));
+    let other = builder(&*url)
+        .exclusive_store(false)
+        .encryption(Encryption::new(MasterKey::new([1; 32]), keys));
     let other = other
         .grain::<List>()
         .grain::<Account>()
