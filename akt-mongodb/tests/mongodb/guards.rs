@@ -123,26 +123,22 @@ async fn retried_read_of_histories_uses_its_earlier_round_until_a_rewind() {
 
 #[tokio::test]
 #[ignore = "needs .ci/services"]
-async fn start_that_timed_out_creating_a_projection_can_be_repeated() {
+async fn start_that_times_out_creating_a_projection_tries_again() {
     let set = ReplicaSet::single().await;
     let store = MongoStore::connect(&set.url("akt")).await.unwrap();
     let (sender, mut keys) = mpsc::unbounded_channel();
-    let start = || {
-        let sender = sender.clone();
-        let projection = Projection::new("keys", Feed::events::<Account>(), move |event, _| {
-            sender.send(event.key).unwrap();
-            async { Ok(()) }
-        });
-        bank().store(store.clone()).projection(projection).start()
-    };
+    let projection = Projection::new("keys", Feed::events::<Account>(), move |event, _| {
+        sender.send(event.key).unwrap();
+        async { Ok(()) }
+    });
     read_histories(&store).await;
 
+    // The first attempt stores the projection, and then times out while it waits for this commit.
     let mut commit = start_commit(&set.members[0], LAST_GUARD).await;
-    let error = start().await.unwrap_err();
-    assert!(error.is_transient(), "{error}");
+    let node = bank().store(store).projection(projection);
+    let node = node.start().await.unwrap();
     commit.commit_transaction().await.unwrap();
 
-    let node = start().await.unwrap();
     node.grain::<Account>(7).post(1).await.unwrap();
     assert_eq!(timeout(DEADLINE, keys.recv()).await.unwrap(), Some(7));
     node.shutdown().await;
