@@ -43,6 +43,20 @@ thread_local! {
     static LEDGER: RefCell<Ledger> = RefCell::default();
 }
 
+/// Makes a failed assertion on a node break a rule. Each thread has its own ledger, so other tests have no effect.
+fn record_panics() {
+    let previous = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |info| {
+        // The ledger may be borrowed by the code that panics, or be gone with its thread.
+        let _ = LEDGER.try_with(|ledger| {
+            if let Ok(mut ledger) = ledger.try_borrow_mut() {
+                ledger.violation.get_or_insert_with(|| info.to_string());
+            }
+        });
+        previous(info);
+    }));
+}
+
 /// Counts an activation in the ledger until it is dropped.
 struct Activation {
     key: usize,
@@ -193,6 +207,7 @@ impl Run {
 
 #[test]
 fn no_grain_is_active_twice_under_random_joins_and_drains() {
+    record_panics();
     let runs = std::env::var("AKT_RUNS").map_or(2, |runs| runs.parse().unwrap());
     for seed in 0..runs {
         let mut run = Run::new(seed);
