@@ -125,14 +125,14 @@ impl TestKitBuilder {
         self
     }
 
-    /// Sets the test's timeout in real time. Defaults to [one minute](TEST_LIMIT).
+    /// Sets the test's timeout in real time. Defaults to one minute.
     pub fn limit(mut self, limit: Duration) -> Self {
         self.limit = limit;
         self
     }
 
     /// Sets the timeout of expectations, measured on the test's clock. Defaults to
-    /// [3 seconds](TEST_EXPECT_TIMEOUT).
+    /// 3 seconds.
     pub fn expect_timeout(mut self, expect_timeout: Duration) -> Self {
         self.expect_timeout = expect_timeout;
         self
