@@ -21,21 +21,16 @@ pub struct Browser {
 
 impl Browser {
     pub fn start() -> Self {
+        // With `--port=0`, ChromeDriver takes a free IPv6 port, and fails if IPv4 has that one in use.
+        let [address] = akt_tests::support::free_addresses();
         let driver = Command::new("chromedriver")
-            .arg("--port=0")
+            .arg(format!("--port={}", address.port()))
             .stdout(Stdio::piped())
             .spawn();
         let mut driver = driver.expect("run this test through .ci/services");
         let mut lines = BufReader::new(driver.stdout.as_mut().unwrap()).lines();
-        let port = lines.find_map(|line| {
-            line.unwrap()
-                .split_once("successfully on port ")?
-                .1
-                .trim_end_matches('.')
-                .parse()
-                .ok()
-        });
-        let address = SocketAddr::from(([127, 0, 0, 1], port.unwrap()));
+        let has_started = lines.any(|line| line.unwrap().contains("started successfully"));
+        assert!(has_started, "ChromeDriver has exited");
         let mut browser = Self {
             driver,
             address,
