@@ -33,9 +33,9 @@ pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
     let codec = if !codec.is_exact || !model.generics.params.is_empty() {
         ty.clone()
     } else if skips {
-        quote!(#akt::Probed<#ty, false, true>)
+        quote!(#akt::Probed<#ty, { #akt::BY_NOTHING }, true>)
     } else {
-        quote!(#akt::Probed<#ty, { #akt::probe!(HAS_EQ, #ident) }, true>)
+        quote!(#akt::Probed<#ty, { #akt::compared_by!(#ident) }, true>)
     };
     traits(&Coded {
         akt: &model.akt,

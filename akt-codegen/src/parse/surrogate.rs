@@ -86,19 +86,19 @@ pub(crate) fn stand_in_arguments(ty: &Type, scope: Scope<'_>) -> Option<TokenStr
     Some(quote!(#adapter, { #(#probes)||* }))
 }
 
-/// Returns the constants that say whether a type is compared with what is read back, and whether it is a
+/// Returns the constants that say how a type is compared with what is read back, and whether it is a
 /// wire type, which may have checks.
 pub(crate) fn trait_probes(ty: &dyn ToTokens, scope: Scope<'_>, compares: bool) -> TokenStream {
     let akt = scope.akt;
     if Search::new(scope).is_generic(ty) {
-        return quote!(false, false);
+        return quote!({ #akt::BY_NOTHING }, false);
     }
-    let has_eq = if compares {
-        quote!({ #akt::probe!(HAS_EQ, #ty) })
+    let compared_by = if compares {
+        quote!(#akt::compared_by!(#ty))
     } else {
-        quote!(false)
+        quote!(#akt::BY_NOTHING)
     };
-    quote!(#has_eq, { #akt::probe!(HAS_SCHEMA, #ty) })
+    quote!({ #compared_by }, { #akt::probe!(HAS_SCHEMA, #ty) })
 }
 
 /// Returns `true` for an `Option` that serde writes as a whole. Its schema then hides the `Option`, and
@@ -260,6 +260,7 @@ impl<'a> Search<'a> {
     fn declared(&mut self, path: &TypePath, way: &Way) -> Option<TokenStream> {
         let akt = self.scope.akt;
         let traits = trait_probes(path, self.scope, true);
+        let is_generic = self.is_generic(path);
         let arguments = arguments(path);
         let mut part = |index: usize| match arguments.get(index).copied().map(peeled) {
             // `SmallVec<[T; 4]>`
@@ -268,6 +269,8 @@ impl<'a> Search<'a> {
             None => quote!(#akt::Leaf<false>),
         };
         let adapter = match way {
+            // No probe can see a type with a parameter, so it needs `PartialEq` as a bound.
+            Way::Text if is_generic => quote!(#akt::ViaText<{ #akt::BY_EQ }, false>),
             Way::Text => quote!(#akt::ViaText<#traits>),
             Way::Serde => quote!(#akt::ViaSerde<#traits>),
             Way::List | Way::Set => {

@@ -101,6 +101,23 @@ macro_rules! __probe {
 }
 pub use __probe as probe;
 
+/// Evaluates to the constant that names the trait with which a type is compared.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! __compared_by {
+    ($ty:ty) => {
+        if $crate::__private::probe!(HAS_EQ, $ty) {
+            $crate::__private::BY_EQ
+        } else if $crate::__private::probe!(HAS_DEBUG, $ty) {
+            $crate::__private::BY_DEBUG
+        } else {
+            $crate::__private::BY_NOTHING
+        }
+    };
+}
+pub use crate::wire::{BY_DEBUG, BY_EQ, BY_NOTHING};
+pub use __compared_by as compared_by;
+
 /// Evaluates a constant of [`CheckProbe`].
 #[doc(hidden)]
 #[macro_export]

@@ -25,7 +25,7 @@ use crate::persistence::store::{EntityId, Snapshot, Store, bounded};
 use crate::system::ActorSystem;
 use crate::wire::inspect::{Composite, Field};
 use crate::wire::{
-    FieldUsage, UnknownFields, read_metadata, read_noting_missing, write_with_metadata,
+    Departed, FieldUsage, UnknownFields, read_metadata, read_noting_missing, write_with_metadata,
 };
 
 /// The metadata field with the snapshot's [`Origin`]: an event number, or 0 for a stored state.
@@ -56,6 +56,8 @@ struct Extras {
     outdated_indexes: Vec<&'static str>,
     /// The first record of the page from which the next write erases dropped fields.
     erase_from: Option<Bytes>,
+    /// The values that the latest save has taken out of the state.
+    departed: Option<Box<Departed>>,
 }
 
 impl Carried {
@@ -91,6 +93,11 @@ impl Carried {
 
     pub(super) fn take_erasure(&mut self) -> Option<Bytes> {
         self.extras.as_mut()?.erase_from.take()
+    }
+
+    pub(super) fn take_departed(&mut self) -> Departed {
+        let departed = self.extras.as_mut().and_then(|it| it.departed.take());
+        departed.map(|it| *it).unwrap_or_default()
     }
 
     pub(super) fn generations(&self) -> &[Bytes] {
@@ -452,7 +459,7 @@ impl<'a> Snapshots<'a> {
         known.map(str::to_owned).collect()
     }
 
-    /// Warns once for each kind. The checks refuse such a change, unless the store had no record of the old fields.
+    /// Warns once for each kind. The checks refuse such a change, unless it was accepted or is a rollback.
     fn warn_of_replaced_field(&self, state: &[u8], fields: &mut dyn StoredState) {
         let Some(entity) = self.activation else {
             return;
@@ -639,6 +646,9 @@ impl<'a> Snapshots<'a> {
         // A rollback ends the activation, and an abort restores a copy, so the fields can be updated already.
         let (merged, dropped) = format::with_unknown_fields(state, unknown)?;
         *state = merged;
+        if self.options.has_collections {
+            carried.extras.get_or_insert_default().departed = Some(Box::new(dropped.departed));
+        }
         drop(carried);
         if state.len() > DURABLE_STATE_BYTES {
             return Err(StoreError::too_large(format!(

@@ -14,6 +14,8 @@ use rkyv::ser::{Allocator, Writer};
 use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Deserialize, Place, Portable};
 
+use crate::wire::contents::comparable;
+use crate::wire::document::Structure;
 use crate::wire::{
     CodedOrder, EncodeError, NamedError, NamedReader, NamedWriter, Purpose, ReadBack, SchemaWriter,
 };
@@ -76,6 +78,10 @@ pub trait MessageCodec<T> {
     #[doc(hidden)]
     const IS_ADDRESS: bool = false;
 
+    /// Lets a stored value keep the fields that `decode` ignores.
+    #[doc(hidden)]
+    const STRUCTURE: Option<Structure> = None;
+
     /// Takes the place of `check_encoded` for an address, which may not outlive its target.
     #[doc(hidden)]
     fn note_stored_address(_encoded: &[u8]) {}
@@ -98,7 +104,7 @@ pub trait MessageCodec<T> {
     #[doc(hidden)]
     fn check_unchanged(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
         Self::check_written_fields(value, encoded)?;
-        match Self::unwritten_fields(value).first() {
+        match Self::unwritten_fields(value).names.first() {
             Some(field) => Err(unwritten::<T>(Self::NAME, field)),
             None => Ok(()),
         }
@@ -106,8 +112,8 @@ pub trait MessageCodec<T> {
 
     /// Returns the fields in `value` that the codec reads, but never writes.
     #[doc(hidden)]
-    fn unwritten_fields(_value: &T) -> Vec<&'static str> {
-        Vec::new()
+    fn unwritten_fields(_value: &T) -> Unwritten {
+        Unwritten::default()
     }
 
     /// Like `check_unchanged`, but ignores the fields that the codec does not write.
@@ -143,6 +149,16 @@ pub trait MessageCodec<T> {
         put_comparable_bytes(encoded, out);
         Ok(())
     }
+}
+
+/// The fields in a value that its codec reads, but never writes.
+#[doc(hidden)]
+#[derive(Debug, Default)]
+pub struct Unwritten {
+    /// Each name occurs once for each struct that has the field.
+    pub(super) names: Vec<&'static str>,
+    /// The value has a part that does not reveal its fields, so there may be more.
+    pub(super) is_incomplete: bool,
 }
 
 /// Writes the output of a codec whose format is unknown, for a comparison.
@@ -382,13 +398,30 @@ pub fn take_coded<T: Coded>(input: &mut NamedReader<'_>) -> Result<T, NamedError
     take_by::<T::Codec, T>(input)
 }
 
+/// What keeping the ignored fields of a stored value needs from its codec.
+#[derive(Debug, Clone, Copy)]
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+pub(super) struct ErasedCodec {
+    pub(super) structure: Option<Structure>,
+    /// Returns equal bytes for encodings that are read as equal values, and `None` for an unreadable one.
+    pub(super) meaning: fn(&[u8]) -> Option<Vec<u8>>,
+}
+
 pub(super) fn take_by<C: MessageCodec<T>, T>(input: &mut NamedReader<'_>) -> Result<T, NamedError> {
-    let value = input.coded(C::decode, |value| {
+    let encode = |value: &T| {
         if C::IS_ADDRESS {
             return None;
         }
         written::<C, T>(value).ok()
-    });
+    };
+    let codec = ErasedCodec {
+        structure: C::STRUCTURE,
+        meaning: |bytes| {
+            let value = C::decode(bytes).ok()?;
+            Some(comparable(|out| drop(C::put_comparable(&value, out))))
+        },
+    };
+    let value = input.coded(C::decode, encode, codec);
     if C::IS_ADDRESS && value.is_err() {
         super::differences::note_unresolved_reference();
     }

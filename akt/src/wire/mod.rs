@@ -14,6 +14,7 @@ mod contents;
 mod conversion;
 mod default_conflict;
 mod direct;
+mod document;
 mod error;
 mod ext;
 mod failure;
@@ -94,7 +95,7 @@ pub(crate) use named::json;
 pub(crate) use named::with_marks_of;
 #[cfg(feature = "persistence")]
 pub(crate) use named::{
-    Dropped, UnknownFields, equal_but_for_marks, read_metadata, read_noting_missing,
+    Departed, Dropped, UnknownFields, equal_but_for_marks, read_metadata, read_noting_missing,
     write_with_metadata,
 };
 pub(crate) use named::{Marking, SetArguments};
@@ -134,7 +135,7 @@ pub use self::{
         Arguments, BorrowedDefault, DefaultArgument, FromText, NamedError, NamedParts, NamedReader,
         NamedWriter, Part, PartWriter, Storable, part_by, part_of, stored_part_of, text,
     },
-    probed::Probed,
+    probed::{BY_DEBUG, BY_EQ, BY_NOTHING, Probed},
     schema::{FieldWriter, RequiresSchema, SchemaWriter, VariantWriter},
     serde_info::{NotSerde, SerdeCode, SerdeError, SerdeProbe},
     times::{Carries, NotTime, TimeProbe},

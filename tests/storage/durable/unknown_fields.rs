@@ -208,6 +208,7 @@ pub async fn check_rollback(store: &(impl Into<akt::persistence::StoreSource> + 
     for round in 0..2 {
         let change = move |cart: &mut old::Cart, _: &mut Ctx<old::Cart>| {
             cart.visits += 1;
+            cart.settings.size += 1;
             cart.item.0 += 100;
             cart.boxed.as_mut().unwrap().0 += 100;
             cart.pair.1.0 += 100;
@@ -367,13 +368,6 @@ async fn value_that_is_moved_out_and_replaced_is_refused_only_if_a_field_is_set(
             assert_eq!(old::try_edit(&store, change).await, expected);
         }
     }
-}
-
-#[tokio::test(start_paused = true)]
-async fn changed_codec_value_is_counted() {
-    let store = filled_store().await;
-    assert_eq!(old::edit(&store, |cart| cart.settings.size = 1).await, 1);
-    new::edit(&store, |cart| assert_eq!(cart.settings.size, 1)).await;
 }
 
 #[tokio::test(start_paused = true)]

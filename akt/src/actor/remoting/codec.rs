@@ -736,8 +736,10 @@ impl Drop for InboundCall {
         // A call that was never opened was never handled.
         if let Some(sink) = self.sink.take() {
             // A call for the gate stays serialized while it is deferred, and is rejected like a decoded message.
-            let reason = unhandled_reason().filter(|_| self.kind().needs_gate());
-            sink.fault(reason.unwrap_or(AskFault::Stopped));
+            match unhandled_reason() {
+                Some(reason) if self.kind().needs_gate() => sink.fault(reason),
+                _ => sink.fault(AskFault::Stopped),
+            }
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::actor::step::StepNumber;
 use crate::base::rng::Rng;
 use crate::persistence::entity::Entity;
 use crate::persistence::store::ENTRY_PREFIX;
+use crate::wire::Departed;
 
 /// With its prefix, an encoded key of this size fits a record's name.
 pub(super) const KEY_BYTES: usize = 1024;
@@ -55,6 +56,8 @@ pub(super) struct Contents {
     cache: Cache,
     /// Why a change could not be staged. It fails the step.
     pub(super) error: Option<StoreError>,
+    /// The values that the running step has taken out of entries.
+    departed: Option<Box<Departed>>,
 }
 
 struct Change {
@@ -214,6 +217,16 @@ impl RawCollection {
         if let Some(change) = self.0.lock().changes.get_mut(key) {
             change.removed = Some(value);
         }
+    }
+
+    pub(super) fn note_departed(&self, departed: Departed) {
+        let mut contents = self.0.lock();
+        contents.departed.get_or_insert_default().append(departed);
+    }
+
+    pub(crate) fn take_departed(&self) -> Departed {
+        let departed = self.0.lock().departed.take();
+        departed.map(|it| *it).unwrap_or_default()
     }
 
     pub(super) fn removed_value(&self, key: &Bytes) -> Option<Bytes> {

@@ -59,19 +59,29 @@ fn decode_entry<K: OrderedKey, V: EntryValue>(entry: &Entry) -> Result<(K, V), S
     Ok((key, decode(&entry.value)?))
 }
 
-/// Adds the fields of `old` that `V` does not know to the value that replaces it.
-fn keep_unknown_fields<V: Wire>(old: &[u8], new: Bytes) -> Result<Bytes, StoreError> {
-    let unknown = format::read(old, |value| UnknownFields::read(value, &mut V::check_named));
+/// Returns the fields of an entry that `V` does not know.
+fn unknown_fields<V: Wire>(stored: &[u8]) -> Result<Option<Box<UnknownFields>>, StoreError> {
+    let unknown = format::read(stored, |it| UnknownFields::read(it, &mut V::check_named));
     let Ok(Some(mut unknown)) = unknown else {
-        return Ok(new);
+        return Ok(None);
     };
-    let known = format::read(old, V::decode_stored).map_err(|failure| failure.of(ENTRY))?;
-    merge(&mut unknown, &format::encode_record(&known, None)?, &new)
+    let known = format::read(stored, V::decode_stored).map_err(|failure| failure.of(ENTRY))?;
+    let known = format::encode_record(&known, None)?;
+    unknown.locate(format::payload(&known).map_err(format::rejected)?);
+    Ok(Some(unknown))
 }
 
-fn merge(unknown: &mut UnknownFields, known: &[u8], new: &[u8]) -> Result<Bytes, StoreError> {
-    unknown.locate(format::payload(known).map_err(format::rejected)?);
-    let (merged, dropped) = format::with_unknown_fields(new, unknown)?;
+/// Adds the `unknown` fields of an entry to the value that replaces it.
+fn merge(
+    raw: &RawCollection,
+    unknown: Option<Box<UnknownFields>>,
+    new: Bytes,
+) -> Result<Bytes, StoreError> {
+    let Some(mut unknown) = unknown else {
+        return Ok(new);
+    };
+    let (merged, dropped) = format::with_unknown_fields(&new, &mut unknown)?;
+    raw.note_departed(dropped.departed);
     if dropped.count > 0 {
         tracing::warn!(
             fields = ?dropped.names,
@@ -99,7 +109,7 @@ pub(super) async fn replace<V: EntryValue>(
         previous = Some(or_cancel(decode::<V>(old)).await);
     }
     if let Some(old) = old.or_else(|| raw.removed_value(&key)) {
-        new = new.and_then(|new| keep_unknown_fields::<V::Stored>(&old, new));
+        new = new.and_then(|new| merge(raw, unknown_fields::<V::Stored>(&old)?, new));
     }
     raw.insert(key, new, previous.is_none());
     previous
@@ -108,6 +118,9 @@ pub(super) async fn replace<V: EntryValue>(
 pub(super) async fn remove<V: EntryValue>(raw: &RawCollection, key: Bytes) -> Option<V> {
     let stored = raw.get(&key).await?;
     let previous = or_cancel(decode(&stored)).await;
+    if let Ok(Some(unknown)) = unknown_fields::<V::Stored>(&stored) {
+        raw.note_departed(unknown.into_departed());
+    }
     raw.remove_value(&key, stored);
     Some(previous)
 }

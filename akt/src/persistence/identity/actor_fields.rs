@@ -2,6 +2,8 @@
 //!
 //! Durable actors are not registered, so the first load of each type compares its fields with those that the store
 //! has recorded, and then records its own. Fields that have run on the store pass, which allows a rollback.
+//!
+//! akt 0.1 recorded no fields, so each load also looks for a replaced field that no recorded release has had.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,6 +19,7 @@ use crate::persistence::journal::Journal;
 use crate::persistence::records::format;
 use crate::system::ActorSystem;
 use crate::wire::Arguments;
+use crate::wire::differences::Replaced;
 
 /// How many releases a record remembers. An older one is checked like a new one.
 const RELEASES: usize = 8;
@@ -51,6 +54,21 @@ impl Releases {
         format::encode_record(&(self.all, current.0.clone()), Some(&FIELDS))
     }
 
+    /// Records the old fields as those of the oldest release, so that the other actors that have them load too.
+    fn encode_with_accepted(mut self, replaced: &[Replaced]) -> Result<Bytes, StoreError> {
+        let fields = replaced.iter().map(|pair| accepted_entry(&pair.old));
+        self.all.push(fields.collect());
+        format::encode_record(&(self.all, self.last_started), Some(&FIELDS))
+    }
+
+    fn has_had(&self, name: &str) -> bool {
+        let mut entries = self.all.iter().flatten();
+        entries.any(|entry| {
+            let (_, names) = entry.rsplit_once("::").unwrap_or_default();
+            names.split('|').any(|it| it == name)
+        })
+    }
+
     fn undeclared_rename(&self, current: &FieldNames) -> Option<PossibleRename> {
         if self.all.contains(&current.0) {
             return None;
@@ -58,11 +76,50 @@ impl Releases {
         let writers = [&self.last_started].into_iter().chain(self.all.first());
         writers
             .flat_map(|fields| FieldNames(fields.clone()).possible_renames(current))
-            .find(|rename| rename.evidence == Evidence::Undeclared)
+            .filter(|rename| rename.evidence == Evidence::Undeclared)
+            // An accepted field returns in a rollback to a release that akt 0.1 has run.
+            .find(|rename| {
+                let accepted = accepted_entry(&rename.fields.new);
+                !self.all.iter().any(|fields| fields.contains(&accepted))
+            })
     }
 }
 
+/// The entry of a field that is known only from a stored value, which does not name its owner.
+fn accepted_entry(name: &str) -> String {
+    format!("::{name}")
+}
+
+/// A grain's record has the bare name as its key, and a grain's type can be spawned as an actor.
+fn record_key(kind: &str) -> String {
+    format!("akt.actor {kind}")
+}
+
 impl Journal {
+    /// Fails if an actor of `kind` has loaded a value with a `replaced` field that no recorded release has had.
+    pub(in crate::persistence) async fn check_unrecorded_fields(
+        &self,
+        system: &ActorSystem,
+        kind: &str,
+        mut replaced: Vec<Replaced>,
+    ) -> Result<(), StoreError> {
+        let store = &*self.connect().await?.store;
+        // This orders the writes of the record, as in `check_actor_fields`.
+        let _recorded = self.recorded_types.0.lock().await;
+        let key = record_key(kind);
+        let releases = Releases::decode(stored_record(store, &key).await?);
+        replaced.retain(|pair| !releases.has_had(&pair.old));
+        let Some(first) = replaced.first() else {
+            return Ok(());
+        };
+        if !super::is_accepted(system, kind) {
+            return Err(super::mismatch(kind, &first.to_string()));
+        }
+
+        let accept = |stored| Releases::decode(stored).encode_with_accepted(&replaced);
+        commit(store, vec![begin_write(store, &key, accept).await?]).await
+    }
+
     /// Fails if the stored actors of `kind` may have a field that this type has under another name.
     pub(in crate::persistence) async fn check_actor_fields(
         &self,
@@ -81,8 +138,7 @@ impl Journal {
         let mut schema = StoredSchema::default();
         describe(&mut schema);
         let current = FieldNames::of_state(&schema);
-        // A grain's record has the bare name as its key, and a grain's type can be spawned as an actor.
-        let key = format!("akt.actor {kind}");
+        let key = record_key(kind);
         let releases = Releases::decode(stored_record(store, &key).await?);
         if let Some(rename) = releases.undeclared_rename(&current)
             && !super::is_accepted(system, kind)

@@ -122,6 +122,11 @@ impl<T: PartialEq> ForeignProbe<T> {
     pub const HAS_EQ: bool = true;
 }
 
+impl<T: core::fmt::Debug> ForeignProbe<T> {
+    /// `T` can be compared by what it shows.
+    pub const HAS_DEBUG: bool = true;
+}
+
 /// The fallback of [`ForeignProbe`] for all other types.
 pub trait NotForeign {
     /// The type only has the name of a foreign type.
@@ -132,6 +137,8 @@ pub trait NotForeign {
     const HAS_SCHEMA: bool = false;
     /// The type has no `PartialEq`.
     const HAS_EQ: bool = false;
+    /// The type has no `Debug`.
+    const HAS_DEBUG: bool = false;
 }
 
 /// A container with an adapter, whose name a program might also give to a type of its own.

@@ -16,18 +16,18 @@ use rkyv::{Archive, Archived, Deserialize, Place, Serialize};
 use super::containers::put_nested;
 use super::{Adapter, Condition};
 use crate::wire::ext::text::{AsText, TextForm};
-use crate::wire::probed::{Compares, Visits};
+use crate::wire::probed::{ComparedBy, Compares, ComparesText, Visits};
 use crate::wire::{
     EncodeError, NamedError, NamedReader, NamedWriter, Purpose, Schema, SchemaWriter,
 };
 
 /// Serializes a type as JSON, with its serde impls.
 #[derive(Debug)]
-pub struct ViaSerde<const HAS_EQ: bool, const HAS_SCHEMA: bool>;
+pub struct ViaSerde<const BY: u8, const HAS_SCHEMA: bool>;
 
 /// Serializes a type as a string, with its `Display` and `FromStr` impls.
 #[derive(Debug)]
-pub struct ViaText<const HAS_EQ: bool, const HAS_SCHEMA: bool>;
+pub struct ViaText<const BY: u8, const HAS_SCHEMA: bool>;
 
 /// The text form of any type with `Display` and `FromStr`.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -91,10 +91,10 @@ impl<S: Fallible<Error: Source> + Writer + ?Sized> Serialize<S> for Displayed {
     }
 }
 
-impl<T, const HAS_EQ: bool, const HAS_SCHEMA: bool> Adapter<T> for ViaText<HAS_EQ, HAS_SCHEMA>
+impl<T, const BY: u8, const HAS_SCHEMA: bool> Adapter<T> for ViaText<BY, HAS_SCHEMA>
 where
     T: Display + FromStr<Err: Display> + Send + 'static,
-    Condition<HAS_EQ>: Compares<T>,
+    ComparedBy<BY>: ComparesText<T>,
     Condition<HAS_SCHEMA>: Visits<T>,
 {
     type Owned = AsText<Parsed<T>>;
@@ -102,7 +102,7 @@ where
 
     fn borrowed(value: &T) -> Displayed {
         let text = value.to_string();
-        let is_lossy = Condition::<HAS_EQ>::differs(value, || text.parse().ok());
+        let is_lossy = ComparedBy::<BY>::differs(value, || text.parse().ok());
         let loss = is_lossy.then(|| LossyText(core::any::type_name::<T>()));
         Displayed { text, loss }
     }

@@ -65,6 +65,8 @@ pub(super) enum Value {
     Set(Vec<Self>),
     /// Each element is a key or a value, in turn.
     Map(Vec<Self>),
+    /// A map that does not state its length, which is how serde writes a struct with a `flatten` field.
+    Flattened(Vec<Self>),
     Fields(Fields),
 }
 
@@ -106,7 +108,7 @@ impl Value {
                 out.open_list(items.len());
                 out.unordered(items.iter(), Self::put);
             }
-            Self::Map(items) => {
+            Self::Map(items) | Self::Flattened(items) => {
                 out.open_map(items.len() / 2);
                 out.unordered(items.chunks(2), |entry, out| {
                     entry.iter().for_each(|item| item.put(out));
@@ -149,12 +151,16 @@ impl ser::Error for Error {
 struct Items {
     variant: Option<&'static str>,
     values: Vec<Value>,
+    has_length: bool,
 }
 
 impl Items {
     fn new(variant: Option<&'static str>) -> Self {
-        let values = Vec::new();
-        Self { variant, values }
+        Self {
+            variant,
+            values: Vec::new(),
+            has_length: true,
+        }
     }
 
     fn into_list(self) -> Value {
@@ -166,7 +172,11 @@ impl Items {
     }
 
     fn into_map(self) -> Value {
-        Value::Map(self.values)
+        if self.has_length {
+            Value::Map(self.values)
+        } else {
+            Value::Flattened(self.values)
+        }
     }
 }
 
@@ -289,8 +299,11 @@ impl Serializer for ToValue {
         Ok(Items::new(Some(variant)))
     }
 
-    fn serialize_map(self, _: Option<usize>) -> Result<Items, Error> {
-        Ok(Items::new(None))
+    fn serialize_map(self, length: Option<usize>) -> Result<Items, Error> {
+        Ok(Items {
+            has_length: length.is_some(),
+            ..Items::new(None)
+        })
     }
 
     fn serialize_struct(self, name: &'static str, length: usize) -> Result<Fields, Error> {

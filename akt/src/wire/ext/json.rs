@@ -7,15 +7,17 @@ use core::any::type_name;
 
 use rkyv::with::With;
 use serde::Serialize;
-use serde::de::{DeserializeOwned, Deserializer, Visitor};
+use serde::de::{DeserializeOwned, Deserializer, MapAccess, Visitor};
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 use super::nulls::{Floats, check_somes, hidden_somes, visit_parts};
 use crate::base::limits::JSON_CODEC_DEPTH;
 use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
-use crate::wire::coded::put_by;
-use crate::wire::probed::{Compares, Probed, Visits};
+use crate::wire::coded::{Unwritten, put_by};
+use crate::wire::document::{Document, Member, Structure};
+use crate::wire::probed::{ComparedBy, Compares, Probed, Visits};
 use crate::wire::{CodecError, CodedField, Json, MessageCodec, NamedWriter};
 
 const NULL: &[u8] = b"null";
@@ -23,6 +25,10 @@ const SOME: u8 = b'\t';
 
 impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     const NAME: &'static str = "json";
+    const STRUCTURE: Option<Structure> = Some(Structure {
+        parse: |bytes| parse(serde_json::from_slice(bytes).ok()?, JSON_CODEC_DEPTH),
+        write,
+    });
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let hidden = hidden_somes(value, Floats::Finite, JSON_CODEC_DEPTH)?;
@@ -60,9 +66,9 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
         super::compare::check_written_fields::<Self, T>(value, encoded)
     }
 
-    fn unwritten_fields(value: &T) -> Vec<&'static str> {
+    fn unwritten_fields(value: &T) -> Unwritten {
         if type_name::<T>() == type_name::<Value>() {
-            return Vec::new();
+            return Unwritten::default();
         }
         super::unwritten::unwritten_fields(value)
     }
@@ -74,6 +80,65 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {
         super::compare::put_comparable(value, out)
     }
+}
+
+/// Keeps the order of an object's members and the text of numbers, which `Value` would not. The parts below
+/// `levels` are not divided.
+fn parse(json: &RawValue, levels: usize) -> Option<Document> {
+    let text = json.get();
+    let inside = levels.saturating_sub(1);
+    if levels > 0 && text.starts_with('[') {
+        let elements: Vec<&RawValue> = serde_json::from_str(text).ok()?;
+        let elements = elements.into_iter().map(|it| parse(it, inside));
+        return elements.collect::<Option<_>>().map(Document::List);
+    }
+    if levels > 0 && text.starts_with('{') {
+        let mut input = serde_json::Deserializer::from_str(text);
+        let member = |(name, value): (String, &RawValue)| {
+            let key = serde_json::to_vec(&name).ok()?;
+            let value = parse(value, inside)?;
+            Some(Member { name, key, value })
+        };
+        let members = input.deserialize_map(Members).ok()?.into_iter().map(member);
+        return members.collect::<Option<_>>().map(Document::Fields);
+    }
+    Some(Document::Leaf(text.into()))
+}
+
+struct Members;
+
+impl<'de> Visitor<'de> for Members {
+    type Value = Vec<(String, &'de RawValue)>;
+
+    fn expecting(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.write_str("an object")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+        core::iter::from_fn(|| map.next_entry().transpose()).collect()
+    }
+}
+
+fn write(document: &Document, out: &mut Vec<u8>) {
+    let written = |key: &[u8], value: &Document| {
+        let mut part = key.to_vec();
+        write(value, &mut part);
+        part
+    };
+    let (open, parts, close): (u8, Vec<_>, u8) = match document {
+        Document::Leaf(text) => return out.extend_from_slice(text),
+        Document::List(elements) => {
+            let parts = elements.iter().map(|it| written(&[], it));
+            (b'[', parts.collect(), b']')
+        }
+        Document::Fields(members) => {
+            let part = |it: &Member| written(&[&*it.key, b":"].concat(), &it.value);
+            (b'{', members.iter().map(part).collect(), b'}')
+        }
+    };
+    out.push(open);
+    out.extend(parts.join(&b','));
+    out.push(close);
 }
 
 /// Reads `null` inside a number of `Some`s.
@@ -133,11 +198,11 @@ impl Adapter<Value> for Leaf<true> {
     as_coded!(Value, Json);
 }
 
-impl<T, const HAS_EQ: bool, const HAS_SCHEMA: bool> Adapter<T> for ViaSerde<HAS_EQ, HAS_SCHEMA>
+impl<T, const BY: u8, const HAS_SCHEMA: bool> Adapter<T> for ViaSerde<BY, HAS_SCHEMA>
 where
     T: Serialize + DeserializeOwned + Send + 'static,
-    Condition<HAS_EQ>: Compares<T>,
+    ComparedBy<BY>: Compares<T>,
     Condition<HAS_SCHEMA>: Visits<T>,
 {
-    as_coded!(T, Probed<Json, HAS_EQ, HAS_SCHEMA>);
+    as_coded!(T, Probed<Json, BY, HAS_SCHEMA>);
 }

@@ -1,7 +1,8 @@
 //! The Protocol Buffers codec.
 
-use prost::encoding::{WireType, decode_key, decode_varint};
+use prost::encoding::{WireType, decode_key, decode_varint, encode_varint};
 
+use crate::wire::document::{Document, Member, Structure};
 use crate::wire::{CodecError, CodedOrder, MessageCodec, NamedWriter, Protobuf, Purpose};
 
 /// The nesting up to which prost decodes messages.
@@ -9,6 +10,10 @@ const DEPTH: usize = 100;
 
 impl<T: prost::Message + Default> MessageCodec<T> for Protobuf {
     const NAME: &'static str = "protobuf";
+    const STRUCTURE: Option<Structure> = Some(Structure {
+        parse: |message| parse(message, 0),
+        write,
+    });
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         Ok(value.encode(out)?)
@@ -63,6 +68,64 @@ fn fields(message: &[u8]) -> Option<Vec<Field>> {
         });
     }
     Some(fields)
+}
+
+/// Returns each field as a list, because the format does not say which ones are repeated. Neither does it
+/// say which are messages, so any bytes that are written back unchanged count as one.
+fn parse(message: &[u8], depth: usize) -> Option<Document> {
+    if depth >= DEPTH {
+        return None;
+    }
+    let mut members = Vec::new();
+    for repeated in fields(message)?.chunk_by(|one, other| one.tag == other.tag) {
+        let mut key: &[u8] = &[];
+        let mut elements = Vec::new();
+        for field in repeated {
+            let whole = message.get(field.start..field.end)?;
+            let mut value = whole;
+            let (_, wire_type) = decode_key(&mut value).ok()?;
+            key = whole.get(..whole.len() - value.len())?;
+            let nested = match wire_type {
+                WireType::LengthDelimited => {
+                    parse(message.get(field.content..field.end)?, depth + 1)
+                }
+                _ => None,
+            };
+            elements.push(nested.unwrap_or_else(|| Document::Leaf(value.to_vec())));
+        }
+        members.push(Member {
+            name: repeated.first()?.tag.to_string(),
+            key: key.to_vec(),
+            value: Document::List(elements),
+        });
+    }
+
+    let document = Document::Fields(members);
+    let mut written = Vec::with_capacity(message.len());
+    write(&document, &mut written);
+    (written == message).then_some(document)
+}
+
+fn write(message: &Document, out: &mut Vec<u8>) {
+    let Document::Fields(members) = message else {
+        unreachable!("invariant: `parse` returns the fields of a message");
+    };
+    for member in members {
+        let Document::List(elements) = &member.value else {
+            unreachable!("invariant: `parse` returns each field as a list");
+        };
+        for element in elements {
+            out.extend_from_slice(&member.key);
+            if let Document::Leaf(value) = element {
+                out.extend_from_slice(value);
+                continue;
+            }
+            let mut nested = Vec::new();
+            write(element, &mut nested);
+            encode_varint(nested.len() as u64, out);
+            out.extend(nested);
+        }
+    }
 }
 
 /// Sorts every repeated field that could be a map, whose entries have only fields 1 and 2. The

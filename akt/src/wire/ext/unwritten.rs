@@ -14,9 +14,9 @@ use serde::de::{
 };
 
 use super::compare::{Fields, Value, to_value};
+use crate::wire::coded::Unwritten;
 
-/// Returns the name of each such field, once for each struct that has it.
-pub(super) fn unwritten_fields<T: Serialize + DeserializeOwned>(value: &T) -> Vec<&'static str> {
+pub(super) fn unwritten_fields<T: Serialize + DeserializeOwned>(value: &T) -> Unwritten {
     let found = RefCell::default();
     // The codec reports a value that cannot be written or read.
     if let Ok(value) = &to_value(value) {
@@ -31,7 +31,7 @@ pub(super) fn unwritten_fields<T: Serialize + DeserializeOwned>(value: &T) -> Ve
 #[derive(Clone, Copy)]
 struct Reader<'a> {
     value: &'a Value,
-    found: &'a RefCell<Vec<&'static str>>,
+    found: &'a RefCell<Unwritten>,
 }
 
 impl<'a> Reader<'a> {
@@ -77,6 +77,9 @@ impl<'a> Deserializer<'a> for Reader<'a> {
     type Error = Error;
 
     fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
+        if matches!(self.value, Value::Flattened(_) | Value::Fields(_)) {
+            self.found.borrow_mut().is_incomplete = true;
+        }
         match self.value {
             Value::Nothing => visitor.visit_unit(),
             Value::Truth(value) => visitor.visit_bool(*value),
@@ -95,7 +98,7 @@ impl<'a> Deserializer<'a> for Reader<'a> {
             Value::List(items) | Value::Set(items) => {
                 visitor.visit_seq(SeqDeserializer::new(items.iter().map(|it| self.of(it))))
             }
-            Value::Map(items) => {
+            Value::Map(items) | Value::Flattened(items) => {
                 let entries = items.as_chunks::<2>().0.iter();
                 let entries = entries.map(|[key, value]| (self.of(key), self.of(value)));
                 visitor.visit_map(MapDeserializer::new(entries))
@@ -209,7 +212,7 @@ struct FieldReader<'a, M> {
     written: &'a Fields,
     /// The names that the type reads, with their aliases. It is empty once they have been compared.
     unchecked: &'static [&'static str],
-    found: &'a RefCell<Vec<&'static str>>,
+    found: &'a RefCell<Unwritten>,
 }
 
 impl<'a, M> FieldReader<'a, M> {
@@ -230,7 +233,7 @@ impl<'a, M> FieldReader<'a, M> {
             let field = identify(name);
             if !known.contains(&field) {
                 known.push(field);
-                self.found.borrow_mut().push(name);
+                self.found.borrow_mut().names.push(name);
             }
         }
     }

@@ -8,6 +8,7 @@ use super::names::present;
 use super::value::Value;
 use super::{METADATA_PREFIX, NamedWriter, split_options};
 use crate::base::identity::LocalHash;
+use crate::wire::coded::ErasedCodec;
 use crate::wire::{AlignedBuffer, Schema};
 
 /// Identifies a value in the input by the address of its first byte.
@@ -100,7 +101,24 @@ pub(super) struct Details {
     /// The elements of each list, and the keys of each map, that contains unknown fields.
     pub(super) collections: HashMap<Position, Vec<Outline>>,
     /// The values of which a codec ignored a part.
-    pub(super) coded: HashMap<Position, Digest>,
+    pub(super) coded: HashMap<Position, CodedValue>,
+    /// All names in the `drop_fields` of the types that were read. They also apply inside codecs.
+    pub(super) dropped_names: BTreeSet<String>,
+}
+
+/// A value of which a codec has ignored a part.
+#[derive(Debug, Clone)]
+pub(super) struct CodedValue {
+    pub(super) codec: ErasedCodec,
+    pub(super) stored: Vec<u8>,
+    /// The value as the current code encodes it.
+    pub(super) known: Vec<u8>,
+}
+
+impl PartialEq for CodedValue {
+    fn eq(&self, other: &Self) -> bool {
+        self.stored == other.stored
+    }
 }
 
 impl Audit {
@@ -173,12 +191,33 @@ impl Audit {
         }
     }
 
-    /// Records a value that its codec now encodes as the shorter `reencoded`.
-    pub(super) fn codec_ignored(&self, start: Mark, reencoded: &[u8]) {
+    pub(super) fn names_dropped(&self, names: &[&str]) {
+        if let Some(details) = &self.details {
+            let names = names.iter().map(|name| (*name).to_owned());
+            details.borrow_mut().dropped_names.extend(names);
+        }
+    }
+
+    /// Records a value if its codec, which now encodes it as `known`, has ignored a part of it.
+    #[cfg(feature = "persistence")]
+    pub(super) fn codec_read(
+        &self,
+        start: Mark,
+        codec: ErasedCodec,
+        stored: &[u8],
+        known: Vec<u8>,
+    ) {
+        if !super::unknown::has_ignored_part(codec.structure, stored, &known) {
+            return;
+        }
         self.unread.update(|unread| unread.wrapping_add(1));
         if let Some(details) = &self.details {
-            let digest = Digest::of(reencoded);
-            details.borrow_mut().coded.insert(start.position, digest);
+            let value = CodedValue {
+                codec,
+                stored: stored.to_vec(),
+                known,
+            };
+            details.borrow_mut().coded.insert(start.position, value);
         }
     }
 }

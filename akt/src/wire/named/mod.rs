@@ -64,7 +64,7 @@ pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};
 pub(crate) use set_arguments::{ArgumentWriter, SetArguments};
 #[cfg(feature = "persistence")]
-pub(crate) use unknown::{Dropped, UnknownFields, read_noting_missing};
+pub(crate) use unknown::{Departed, Dropped, UnknownFields, read_noting_missing};
 #[cfg(feature = "persistence")]
 pub(crate) use value::is_well_formed;
 #[cfg(feature = "persistence")]

@@ -283,21 +283,22 @@ impl<'a> NamedReader<'a> {
         Some((audit, mark))
     }
 
-    /// Reads the output of a codec. `encode` is used only for a stored state: if the value now has
-    /// a shorter encoding, the codec has ignored a part of it.
-    pub(crate) fn coded<T>(
+    /// Reads the output of a codec. `encode` is used only for a stored state, to find what the codec has ignored.
+    #[cfg_attr(not(feature = "persistence"), allow(unused_variables))]
+    pub(in crate::wire) fn coded<T>(
         &mut self,
         decode: fn(&[u8]) -> Result<T, CodecError>,
         encode: fn(&T) -> Option<Vec<u8>>,
+        codec: crate::wire::coded::ErasedCodec,
     ) -> Result<T, NamedError> {
         let start = self.mark();
-        let bytes = self.bytes()?;
-        let value = decode(&bytes).map_err(NamedError::of_codec)?;
+        let stored = self.bytes()?;
+        let value = decode(&stored).map_err(NamedError::of_codec)?;
+        #[cfg(feature = "persistence")]
         if let Some((audit, start)) = start
-            && let Some(reencoded) = encode(&value)
-            && reencoded.len() < bytes.len()
+            && let Some(known) = encode(&value)
         {
-            audit.codec_ignored(start, &reencoded);
+            audit.codec_read(start, codec, &stored, known);
         }
         Ok(value)
     }
@@ -733,6 +734,9 @@ impl<'a> NamedParts<'a> {
     /// Marks fields as dropped on purpose, so that a stored state does not keep them.
     #[doc(hidden)]
     pub fn discard(&mut self, names: &[&str]) {
+        if let Some(audit) = self.audit {
+            audit.names_dropped(names);
+        }
         for name in names {
             if let Some(value) = self.find(name)
                 && let Some(audit) = self.audit

@@ -35,6 +35,8 @@ enum Step {
     Prepares,
     /// Another program starts with only `Separate`.
     SecondProgram,
+    /// Another program starts with only the things that every release has.
+    SharingProgram,
     /// The store loses the records that akt 0.1 did not write.
     Downgraded,
 }
@@ -53,6 +55,11 @@ fn has_own_name(thing: Thing) -> bool {
 /// A task's type must stay registered while a task is stored.
 fn can_be_removed(thing: Thing) -> bool {
     has_own_name(thing) && thing != Thing::Task
+}
+
+/// A program that shares the owner of a task must register the task.
+fn shared_forms(thing: Thing) -> &'static [Form] {
+    if thing == Thing::Task { &[Old] } else { &[] }
 }
 
 const CHANGES: &[Deploys] = &[
@@ -78,6 +85,11 @@ const CHANGES: &[Deploys] = &[
         name: "a change after a restart",
         applies_to: |_| true,
         steps: &[Starts(&[Old]), Refused],
+    },
+    Deploys {
+        name: "a change after the start of a program that shares a kind",
+        applies_to: |thing| thing != Thing::Part,
+        steps: &[Starts(&[Old]), SharingProgram, Refused],
     },
     Deploys {
         name: "a scale-out",
@@ -208,6 +220,11 @@ impl World {
                 let node = thing.register(self.program("reports"), &[Separate]);
                 self.deploy(node, &[Separate]).await?;
             }
+            SharingProgram => {
+                let node = things::unchanged(self.program("reports"));
+                let node = self.thing.register(node, shared_forms(self.thing));
+                self.deploy(node, &[]).await?;
+            }
             Downgraded => {
                 for key in PROGRAM_RECORDS {
                     overwrite(&self.store, EntityId::new("akt.schema", key), None).await;
@@ -251,8 +268,6 @@ async fn check_table(backend: Backend) {
             let mut steps = vec![Starts(&[First]), Starts(&[Old])];
             if backend == Backend::OfEarlierRelease {
                 steps.push(Downgraded);
-                // Only a record has the old fields of an actor, so the upgrade of akt must come first.
-                steps.extend((thing == Thing::ActorField).then_some(Starts(&[Old])));
             }
             steps.extend(change.steps);
 

@@ -3,8 +3,9 @@
 //! A rename looks like a stored name that is missing, beside a new one. So does the first start of a second
 //! program on the store, and a name that was given up earlier. This record tells them apart.
 //!
-//! The names that a node registers form a *group*, which replaces the groups that it overlaps. So a group
-//! follows a program from release to release, even if several programs have the same system name.
+//! The names that a node registers form a *group*, which replaces the groups of its system name that it overlaps.
+//! So a group follows a program from release to release, even if several programs have the same system name, or
+//! if programs with different system names share a kind.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -50,7 +51,7 @@ pub(crate) struct Program {
 /// It is empty in a store that only version 0.1 has used.
 #[derive(Default, Clone, PartialEq, Eq)]
 pub(crate) struct Programs {
-    /// The system name and the registered names of each group, in order. No name is in two groups.
+    /// The system name and the registered names of each group, in order.
     groups: Vec<(String, BTreeSet<String>)>,
     /// The names that a program has started without.
     retired: BTreeSet<String>,
@@ -79,30 +80,38 @@ impl Programs {
         if program.names.contains(name) {
             return false;
         }
-        let overlaps = |group: &BTreeSet<String>| !group.is_disjoint(&program.names);
-        let owner = self.groups.iter().find(|(_, group)| group.contains(name));
-        if self.groups.iter().any(|(_, group)| overlaps(group)) {
-            return owner.is_some_and(|(_, group)| overlaps(group));
+        let (own, others): (Vec<_>, Vec<_>) = self
+            .groups
+            .iter()
+            .filter(|(_, group)| !group.is_disjoint(&program.names))
+            .partition(|(system_name, _)| *system_name == program.name);
+        // A program without a group of its own may have changed its system name.
+        let earlier = if own.is_empty() { others } else { own };
+        if !earlier.is_empty() {
+            return earlier.iter().any(|(_, group)| group.contains(name));
         }
-        match owner {
-            Some((system_name, _)) => *system_name == program.name,
-            None => !self.retired.contains(name),
+        if !self.has_group_with(name) {
+            return !self.retired.contains(name);
         }
+        let mut groups = self.groups.iter();
+        groups.any(|(system_name, group)| *system_name == program.name && group.contains(name))
+    }
+
+    fn has_group_with(&self, name: &str) -> bool {
+        self.groups.iter().any(|(_, group)| group.contains(name))
     }
 
     /// Returns the datacenters that may be the home of a stored grain, or `None` if no start has recorded them.
     pub(crate) fn homes(&self, kind: &str) -> Option<BTreeSet<String>> {
-        let mut groups = self.groups.iter();
-        let is_recorded =
-            self.retired.contains(kind) || groups.any(|(_, group)| group.contains(kind));
+        let is_recorded = self.retired.contains(kind) || self.has_group_with(kind);
         is_recorded.then(|| self.homes.get(kind).cloned().unwrap_or_default())
     }
 
     fn with(mut self, program: &Program) -> Self {
         let mut names = program.names.clone();
-        let overlapping = self
-            .groups
-            .extract_if(.., |(_, group)| !group.is_disjoint(&program.names));
+        let overlapping = self.groups.extract_if(.., |(system_name, group)| {
+            *system_name == program.name && !group.is_disjoint(&program.names)
+        });
         let earlier = overlapping.flat_map(|(_, group)| group);
         if program.is_partial {
             names.extend(earlier);

@@ -1,5 +1,8 @@
 //! Loads an entity: raises its epoch, then reads its snapshot and replays the later events.
 
+use std::future::poll_fn;
+use std::pin::pin;
+
 use tokio::sync::SemaphorePermit;
 
 use super::writes::{Sharing, complete_and_write, submit};
@@ -18,6 +21,7 @@ use crate::persistence::journal::restore::Confirmed;
 use crate::persistence::journal::{Connection, superseded};
 use crate::persistence::records::format;
 use crate::persistence::store::{Activation, KeyId, Record, Store, Write, bounded, unavailable};
+use crate::wire::differences::Differences;
 
 pub(super) fn corrupt(what: impl std::fmt::Display, reason: &str) -> StoreError {
     StoreError::new(StoreErrorKind::Corrupt, format!("{what}: {reason}"))
@@ -65,6 +69,26 @@ async fn check_actor_identity(entity: &Entity, stored: &Activation) -> Result<()
         .check_actor_fields(system, &id.kind, describe)
         .await?;
     Ok(())
+}
+
+/// Like [`load_fields`], but refuses a field that was renamed before the store recorded the actor's fields.
+async fn load_actor_fields(
+    entity: &Entity,
+    store: &dyn Store,
+    stored: &Activation,
+    fields: &mut dyn StoredState,
+) -> Result<EventNumber, StoreError> {
+    let mut differences = Differences::default();
+    let mut load = pin!(load_fields(entity, store, stored, fields));
+    let snapshot_event = poll_fn(|cx| differences.observe(|| load.as_mut().poll(cx))).await?;
+    let replaced = differences.replaced();
+    if !replaced.is_empty() {
+        let journal = &entity.journal;
+        journal
+            .check_unrecorded_fields(&entity.system, &entity.id.kind, replaced)
+            .await?;
+    }
+    Ok(snapshot_event)
 }
 
 /// Waits for the activation before a restart, and returns `true` if that has left due records.
@@ -196,7 +220,12 @@ async fn load(
     if entity.is_exclusive() == Some(false) {
         return Err(unavailable("the node lost its lease while loading"));
     }
-    let snapshot_event = load_fields(entity, &*connection.store, &stored, fields).await?;
+    let store = &*connection.store;
+    let snapshot_event = if entity.actor.base().owner().is_some() {
+        load_fields(entity, store, &stored, fields).await?
+    } else {
+        Box::pin(load_actor_fields(entity, store, &stored, fields)).await?
+    };
     Ok(LoadedRow {
         stored,
         key_id,

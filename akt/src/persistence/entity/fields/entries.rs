@@ -11,7 +11,7 @@ use bytes::Bytes;
 use super::FieldCodec;
 use crate::actor::step::output::{Output, Verdict};
 use crate::actor::step::{Access, StepNumber};
-use crate::actor::{StoreError, StoredState};
+use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::{DURABLE_PENDING_BYTES, STORE_PAGE_BYTES};
 use crate::persistence::collections::{
     CollectionField, KeyState, StepEntries, fields_of, is_header, mark_if_in_use, prefixes_in,
@@ -109,6 +109,32 @@ impl FieldCodec<'_> {
         };
         encoded.confirmation = Some(Output::Run(Box::new(confirm)));
         Ok(())
+    }
+
+    /// Fails if a step has moved a value between entries, or between an entry and the state, and has left its set
+    /// unknown fields behind.
+    pub(super) fn check_moved_values(
+        &self,
+        fields: &dyn StoredState,
+        changes: &Changes,
+    ) -> Result<(), StoreError> {
+        let mut departed = self.carried.lock().take_departed();
+        for collection in fields_of(fields) {
+            departed.append(collection.raw.take_departed());
+        }
+        if departed.is_empty() {
+            return Ok(());
+        }
+        let state = changes.snapshot().and_then(|it| it.state.as_ref());
+        let entries = changes
+            .record_names()
+            .filter_map(|name| changes.record(name));
+        let entries = entries.map(|record| &record.data);
+        let written = entries
+            .chain(state)
+            .filter_map(|it| format::payload(it).ok());
+        let checked = departed.check_absent_from(written);
+        checked.map_err(|lost| StoreError::new(StoreErrorKind::NewerRelease, lost))
     }
 
     fn add_entry(&self, changes: &mut Changes, prefix: &[u8], change: &KeyState) {

@@ -95,6 +95,9 @@ impl FieldCodec<'_> {
             changes.set_snapshot(Some(snapshot));
             self.drop_generations(changes);
         }
+        if self.env.options.has_collections {
+            self.check_moved_values(fields, &encoded.changes)?;
+        }
         if encoded.changes.snapshot().is_some() || !draft.events.is_empty() {
             self.stage_index_changes(fields, &draft, &mut encoded.changes)?;
         }

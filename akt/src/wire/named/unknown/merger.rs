@@ -1,11 +1,12 @@
 //! Writes a new value with the unknown fields of the one that it replaces.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
+use super::coded::{Grafted, graft};
 use super::elements::place;
 use super::moves::{Likeness, Moves};
 use super::{Dropped, Element, Entry, Named, Node, RecordNode, list_node, record_node, tuple_node};
-use crate::wire::named::audit::{Digest, Outline};
+use crate::wire::named::audit::{CodedValue, Digest, Outline};
 use crate::wire::named::names::{agree, meet};
 use crate::wire::named::value::{Field, Record, Value, write_count};
 use crate::wire::named::{Tag, split_options};
@@ -55,17 +56,50 @@ impl Merger {
             }
             (Node::List(elements), Value::List(values)) => self.list(elements, &values, out),
             (Node::Map(entries), Value::Map(values)) => self.map(entries, &values, out),
-            (Node::Coded { digest, stored }, Value::Bytes(new)) if digest == Digest::of(new) => {
-                out.extend_from_slice(&stored);
-                Some(Node::Coded { digest, stored })
+            (Node::Coded(value, dropped), Value::Bytes(new)) => {
+                let node = self.coded(*value, dropped, new);
+                let kept = match &node {
+                    Some(Node::Coded(value, _)) => &value.stored,
+                    _ => new,
+                };
+                out.push(Tag::Bytes as u8);
+                write_count(kept.len(), out);
+                out.extend_from_slice(kept);
+                node
             }
-            // The value was migrated to another version or type, or a codec's value has changed.
+            // The value was migrated to another version or type.
             (node, _) => {
                 self.dropped.give_up(node);
                 out.extend_from_slice(bytes);
                 None
             }
         }
+    }
+
+    fn coded(
+        &mut self,
+        mut value: CodedValue,
+        dropped: BTreeSet<String>,
+        new: &[u8],
+    ) -> Option<Node> {
+        if value.known != new || !dropped.is_empty() {
+            match graft(&value, &dropped, new) {
+                Grafted::Kept(stored) => value.stored = stored,
+                Grafted::Unclear(names) => {
+                    for name in names {
+                        self.dropped.add_name(&name, true);
+                    }
+                    return None;
+                }
+                Grafted::Opaque if value.known == new => {}
+                Grafted::Opaque => {
+                    self.dropped.add([Node::Coded(Box::new(value), dropped)]);
+                    return None;
+                }
+            }
+            value.known = new.to_vec();
+        }
+        Some(Node::Coded(Box::new(value), dropped))
     }
 
     /// Returns the node of a value that has moved here, or an empty one with which to search its parts.

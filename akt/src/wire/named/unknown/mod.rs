@@ -5,15 +5,18 @@
 //! there. A node whose value is gone is removed, so its fields never reappear in a later value. If it is
 //! not clear what has become of a value with a [set](super::marks) field, the save is refused.
 
+mod coded;
 mod elements;
 mod merger;
 mod moves;
 
 use std::collections::{BTreeSet, HashMap};
 
+pub(super) use self::coded::has_ignored_part;
 use self::merger::Merger;
+pub(crate) use self::moves::Departed;
 use self::moves::{Likeness, Moves};
-use super::audit::{Audit, Details, Digest, Outline, Position};
+use super::audit::{Audit, CodedValue, Details, Digest, Outline, Position};
 use super::names::{meet, present};
 use super::value::{Record, Value};
 use super::{NamedError, NamedReader, split_options};
@@ -56,6 +59,8 @@ pub(crate) struct Dropped {
     pub(crate) names: BTreeSet<String>,
     /// The names of those that must not be lost.
     set: BTreeSet<String>,
+    /// The values that were removed together with set fields.
+    pub(crate) departed: Departed,
 }
 
 /// A value that contains unknown fields.
@@ -67,11 +72,8 @@ enum Node {
     List(Vec<Element>),
     /// The entries that contain unknown fields, by key.
     Map(HashMap<Digest, Entry>),
-    /// The output of a codec, which cannot be edited. It is kept while the value is unchanged.
-    Coded {
-        digest: Digest,
-        stored: Vec<u8>,
-    },
+    /// The output of a codec, and the names in `drop_fields`.
+    Coded(Box<CodedValue>, BTreeSet<String>),
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -152,6 +154,11 @@ impl UnknownFields {
         self.dropped.names
     }
 
+    /// Describes the whole value as removed. It must have been [located](Self::locate).
+    pub(crate) fn into_departed(self) -> Departed {
+        Departed::of(self.root)
+    }
+
     /// Returns the names of the fields that the writer has set.
     pub(crate) fn set_names(&self) -> BTreeSet<String> {
         let mut all = self.dropped.clone();
@@ -191,12 +198,15 @@ impl UnknownFields {
             let root = merger.merge(self.root.clone(), value, out);
             (root, merger)
         };
-        let (root, first) = pass(Moves::default());
+        let (root, mut first) = pass(Moves::default());
+        let departed = Departed::between(&first.removed, &self.known, value);
         let moves = Moves::find(first.removed, first.changed, &self.known, value);
         if moves.is_empty() {
+            first.dropped.departed = departed;
             return (root, first.dropped);
         }
         let (root, mut second) = pass(moves);
+        second.dropped.departed = departed;
         second.moves.report(&mut second.dropped);
         (root, second.dropped)
     }
@@ -225,7 +235,7 @@ impl Node {
             Self::Tuple(nodes) => nodes.into_iter().flatten().collect(),
             Self::List(elements) => elements.into_iter().filter_map(|it| it.node).collect(),
             Self::Map(entries) => entries.into_values().flat_map(Entry::into_nodes).collect(),
-            Self::Coded { .. } => Vec::new(),
+            Self::Coded(..) => Vec::new(),
         }
     }
 }
@@ -240,8 +250,8 @@ impl Dropped {
                         self.add_name(present(&field.names), field.value.is_set);
                     }
                 }
-                // A codec does not say which of its fields are set, or were removed on purpose.
-                Node::Coded { .. } => self.add_name("(inside a codec's value)", false),
+                // A codec does not say which of its fields are set.
+                Node::Coded(..) => self.add_name("(inside a codec's value)", false),
                 Node::Tuple(_) | Node::List(_) | Node::Map(_) => {}
             }
             pending.extend(node.into_parts());
@@ -274,9 +284,9 @@ impl Collector {
     fn collect(&mut self, bytes: &[u8]) -> Option<Node> {
         let (_, bytes) = split_options(bytes);
         let position = Position::of(bytes);
-        if let Some(&digest) = self.details.coded.get(&position) {
-            let stored = bytes.to_vec();
-            return Some(Node::Coded { digest, stored });
+        if let Some(value) = self.details.coded.remove(&position) {
+            let dropped = self.details.dropped_names.clone();
+            return Some(Node::Coded(Box::new(value), dropped));
         }
         let outlines = self.details.collections.remove(&position);
         match (Value::parse(bytes), outlines) {

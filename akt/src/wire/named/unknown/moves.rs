@@ -4,11 +4,12 @@
 //! `Pending(order)` to `Paid(order)`. Its unknown fields then go with it. If the one that appears only has
 //! the same first field, it may be the removed value after a change, or another value.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap, HashSet};
 
-use super::{Dropped, Node};
+use super::{Dropped, Node, SetFieldsLost};
 use crate::wire::named::audit::Digest;
 use crate::wire::named::marks::Unmarked;
+use crate::wire::named::names::present;
 use crate::wire::named::split_options;
 use crate::wire::named::value::{Field, Record, Value};
 
@@ -127,6 +128,76 @@ impl Moves {
             if !is_uniform || found.adoptions != found.targets {
                 dropped.add(sources);
             }
+        }
+    }
+}
+
+/// The structs and variants with set unknown fields that have left a state or an entry. Their fields cannot
+/// follow them to another one.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Departed {
+    values: Vec<(Likeness, BTreeSet<String>)>,
+    /// The digests of the values that have entered a state or an entry with unknown fields. They may have got
+    /// those of a value that they replace.
+    arrived: HashSet<Digest>,
+}
+
+impl Departed {
+    /// `before` and `after` are the whole value from which the nodes were `removed`, without unknown fields.
+    pub(super) fn between(removed: &[Node], before: &[u8], after: &[u8]) -> Self {
+        let before = count_records(before);
+        let mut after = count_records(after);
+        after.retain(|digest, count| before.get(digest).is_none_or(|before| before < count));
+
+        let mut departed = Self::of(removed.iter().cloned());
+        // `Moves` judges those that are still in this value.
+        departed
+            .values
+            .retain(|(likeness, _)| !after.contains_key(&likeness.first_field));
+        departed.arrived = after.into_keys().collect();
+        departed
+    }
+
+    pub(super) fn of(nodes: impl IntoIterator<Item = Node>) -> Self {
+        let mut departed = Vec::new();
+        let mut pending = Vec::from_iter(nodes);
+        while let Some(node) = pending.pop() {
+            if let (Node::Record(record), Some(likeness)) = (&node, node.likeness()) {
+                let set = record.unknown.iter().filter(|field| field.value.is_set);
+                let names: BTreeSet<_> = set.map(|it| present(&it.names).to_owned()).collect();
+                if !names.is_empty() {
+                    departed.push((likeness, names));
+                }
+            }
+            pending.extend(node.into_parts());
+        }
+        Self {
+            values: departed,
+            arrived: HashSet::new(),
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.values.is_empty()
+    }
+
+    pub(crate) fn append(&mut self, other: Self) {
+        self.values.extend(other.values);
+        self.arrived.extend(other.arrived);
+    }
+
+    /// Fails if one of the `written` values contains a departed one, or one with its first field. A value that
+    /// has kept its own unknown fields is not taken for one, because its fields have other names.
+    pub(crate) fn check_absent_from<'a>(
+        &self,
+        written: impl Iterator<Item = &'a [u8]>,
+    ) -> Result<(), SetFieldsLost> {
+        let mut records = self.arrived.clone();
+        records.extend(written.flat_map(|value| count_records(value).into_keys()));
+        let mut departed = self.values.iter();
+        match departed.find(|(likeness, _)| records.contains(&likeness.first_field)) {
+            Some((_, names)) => Err(SetFieldsLost(names.clone())),
+            None => Ok(()),
         }
     }
 }

@@ -1,0 +1,123 @@
+//! A value without `PartialEq` is compared by its `Debug` text, where serde or `Display` could hide a part.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use crate::durable::evolution::deploy;
+use crate::durable::fixtures::*;
+
+/// Its text is rounded to thousands.
+#[derive(Debug)]
+struct Size(u64);
+
+impl fmt::Display for Size {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.0 / 1000)
+    }
+}
+
+impl FromStr for Size {
+    type Err = std::num::ParseIntError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        text.parse().map(|thousands: u64| Self(thousands * 1000))
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Login {
+    roles: HashMap<String, u8>,
+    #[serde(default, skip_serializing)]
+    #[allow(dead_code)]
+    password: String,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Flat {
+    #[serde(flatten)]
+    login: Login,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+enum Untagged {
+    Login(Login),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "kind")]
+enum Tagged {
+    Login(Login),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Cached {
+    roles: HashMap<String, u8>,
+    #[serde(skip)]
+    #[allow(dead_code)]
+    count: usize,
+}
+
+#[message]
+#[derive(Debug)]
+enum Value {
+    Text(#[message(via(Size = text))] Size),
+    Flat(#[message(via(Flat = serde))] Flat),
+    Untagged(#[message(codec = json)] Untagged),
+    Tagged(#[message(codec = cbor)] Tagged),
+    Cached(#[message(codec = json)] Cached),
+}
+
+#[grain(key = String, name = "Shelf", durable)]
+#[derive(Default)]
+struct Shelf {
+    value: Option<Value>,
+}
+
+#[handlers]
+impl Shelf {
+    #[handler(local)]
+    pub fn put(&mut self, value: Value) {
+        self.value = Some(value);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn write_is_refused_only_if_a_part_is_lost() {
+    let roles = || (0..20).map(|role| (role.to_string(), role)).collect();
+    let login = |password: &str| Login {
+        roles: roles(),
+        password: password.to_owned(),
+    };
+    let cached = Cached {
+        roles: roles(),
+        count: 20,
+    };
+    let mut cases = vec![
+        (Value::Text(Size(1_234_567)), false),
+        (Value::Text(Size(1_234_000)), true),
+        (Value::Cached(cached), true),
+    ];
+    for password in ["", "tea"] {
+        let flat = Flat {
+            login: login(password),
+        };
+        let values = [
+            Value::Flat(flat),
+            Value::Untagged(Untagged::Login(login(password))),
+            Value::Tagged(Tagged::Login(login(password))),
+        ];
+        cases.extend(values.map(|value| (value, password.is_empty())));
+    }
+
+    let (node, shelf) = deploy::<Shelf>(&MemoryStore::new()).await;
+    for (value, is_whole) in cases {
+        let shown = format!("{value:?}");
+        let result = shelf.put(value).await;
+        assert_eq!(result.is_ok(), is_whole, "{shown}: {result:?}");
+    }
+    node.shutdown().await;
+}
