@@ -112,10 +112,6 @@ fn finish_actor(
     validate::actor::durable_has_a_name(&model, &mut diagnostics);
     let item = match &mut model.durable {
         Some(durable) => {
-            if let Some(ttl) = &durable.idempotency_ttl {
-                let example = parse::durable::IDEMPOTENCY_TTL;
-                validate::actor::is_a_duration(example, ttl, &mut diagnostics);
-            }
             if let Some(model::actor::MaxAge::Limited(age)) = &durable.idempotency_max_age {
                 let example = parse::durable::IDEMPOTENCY_MAX_AGE;
                 validate::actor::is_a_duration(example, age, &mut diagnostics);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::{CATALOG, FAULTS, Feature, LIVE, NEIGHBOR, USAGE};
+use crate::plan::{CATALOG, FAULTS, Feature, LIVE, NEIGHBOR, REPEATS, USAGE};
 use crate::world::Facts;
 
 /// A branch that an operation recognizes.
@@ -69,7 +69,7 @@ impl Coverage {
     pub fn new() -> Self {
         let mut goals: Vec<_> = RARE.iter().copied().map(Goal::Branch).collect();
         goals.extend(LOGGED.iter().copied().map(Goal::Log));
-        let features = [USAGE, CATALOG, LIVE, FAULTS, NEIGHBOR].concat();
+        let features = [USAGE, CATALOG, LIVE, FAULTS, NEIGHBOR, REPEATS].concat();
         for (index, first) in features.iter().enumerate() {
             for second in &features[index + 1..] {
                 goals.push(Goal::Pair([*first, *second]));

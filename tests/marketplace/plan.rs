@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use akt_tests::support::Seeded;
 
-use crate::operations::{CATALOG_KINDS, KINDS, Kind, LIVE_KINDS, NEIGHBOR_KINDS, SIMILAR_ID_KINDS};
+use crate::operations::{
+    CATALOG_KINDS, KINDS, Kind, LIVE_KINDS, NEIGHBOR_KINDS, REPEAT_KINDS, SIMILAR_ID_KINDS,
+};
 
 macro_rules! features {
     ($($group:ident: [$($name:ident),* $(,)?])*) => {
@@ -36,6 +38,7 @@ features! {
     ]
     // This fault runs as an operation, so that it overlaps the others.
     NEIGHBOR: [BadNeighbor]
+    REPEATS: [Repeats]
 }
 
 /// Identifies an operation, and everything that it stores.
@@ -130,6 +133,11 @@ impl Plan {
             plan.features.extend(NEIGHBOR);
             let id = OPERATIONS + CATALOG_OPERATIONS + LIVE_OPERATIONS + SIMILAR_ID_OPERATIONS;
             plan.add(NEIGHBOR_KINDS, id..id + 1, &mut random);
+        }
+        if random.below(4) == 0 {
+            plan.features.extend(REPEATS);
+            let id = OPERATIONS + CATALOG_OPERATIONS + LIVE_OPERATIONS + SIMILAR_ID_OPERATIONS + 1;
+            plan.add(REPEAT_KINDS, id..id + 2, &mut random);
         }
         plan
     }

@@ -66,6 +66,8 @@ pub enum Mark {
     /// The operation has deleted its own basket.
     BasketDeleted(OpId),
     SignalSent(OpId),
+    /// A dependency has been down for the operation.
+    Outage(OpId),
     /// A panic or a repair ended the shop's activation.
     ShopReset(u64),
     ShopStopped(u64),

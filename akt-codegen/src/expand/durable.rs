@@ -82,13 +82,8 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
 fn options(durable: &Durable) -> TokenStream {
     let has_events = durable.events.is_some();
     let collections = super::collections::options(durable);
-    let has_window = durable
-        .numbers
-        .iter()
-        .any(|(name, _)| *name == "idempotency_window");
     let flags = [
         ("records_changes", durable.records_changes),
-        ("has_idempotency_window", has_window),
         ("has_complete_history", durable.has_complete_history),
         ("has_transient_fields", !durable.transient.is_empty()),
     ];
@@ -99,22 +94,18 @@ fn options(durable: &Durable) -> TokenStream {
         let value = Literal::u64_unsuffixed(*value);
         quote!(__options.#name = #value;)
     });
-    let ttl = durable.idempotency_ttl.as_ref().and_then(duration);
     let max_age = match &durable.idempotency_max_age {
         Some(MaxAge::Limited(age)) => duration(age),
         Some(MaxAge::Forever) => Some(quote!(::core::time::Duration::MAX)),
         None => None,
     };
-    let optional = [("idempotency_ttl", ttl), ("idempotency_max_age", max_age)];
-    let optional = optional.into_iter().filter_map(|(name, value)| {
-        let name = format_ident!("{name}");
-        value.map(|value| quote!(__options.#name = ::core::option::Option::Some(#value);))
-    });
+    let max_age = max_age
+        .map(|age| quote!(__options.idempotency_max_age = ::core::option::Option::Some(#age);));
     quote! {
         #collections
         __options.has_events = #has_events;
         #(__options.#flags = true;)*
         #(#numbers)*
-        #(#optional)*
+        #max_age
     }
 }

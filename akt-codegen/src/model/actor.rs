@@ -45,7 +45,6 @@ pub(crate) struct Durable {
     pub(crate) indexes: Vec<super::index::Index>,
     /// The fields of `DurableOptions` that were set.
     pub(crate) numbers: Vec<(&'static str, u64)>,
-    pub(crate) idempotency_ttl: Option<DurationLit>,
     pub(crate) idempotency_max_age: Option<MaxAge>,
     pub(crate) has_complete_history: bool,
     pub(crate) transient: Vec<super::message::Field>,

@@ -20,8 +20,6 @@ const DURABLE: Spec = Spec {
         "complete_history",
         "keep_events",
         "changes",
-        "idempotency_window",
-        "idempotency_ttl",
         "idempotency_max_age",
         "version",
         "from",
@@ -30,16 +28,14 @@ const DURABLE: Spec = Spec {
     foreign: &[],
 };
 
-/// The examples in diagnostics.
-pub(crate) const IDEMPOTENCY_TTL: &str = "idempotency_ttl = \"1h\"";
+/// The example in diagnostics.
 pub(crate) const IDEMPOTENCY_MAX_AGE: &str = "idempotency_max_age = \"720h\"";
 
 /// The numeric options, with their minimum and whether they need `events`.
-const NUMBERS: [(&str, u64, bool); 4] = [
+const NUMBERS: [(&str, u64, bool); 3] = [
     ("snapshot_every", 1, true),
     ("snapshot_version", 1, true),
     ("keep_events", 0, true),
-    ("idempotency_window", 1, false),
 ];
 
 pub(crate) fn durable(
@@ -66,9 +62,6 @@ pub(crate) fn durable(
         diagnostics.report(&Code::BAD_VALUE, key, text, help);
     }
     let numbers = numbers(&mut options, has_events, diagnostics);
-    let idempotency_ttl = options
-        .string("idempotency_ttl", IDEMPOTENCY_TTL, diagnostics)
-        .map(period);
     let idempotency_max_age = options
         .string("idempotency_max_age", IDEMPOTENCY_MAX_AGE, diagnostics)
         .map(|text| match text.value().as_str() {
@@ -107,7 +100,6 @@ pub(crate) fn durable(
         records_changes: changes.is_some(),
         indexes: super::index::of_fields(&data.fields, diagnostics),
         numbers,
-        idempotency_ttl,
         idempotency_max_age,
         has_complete_history,
         transient,

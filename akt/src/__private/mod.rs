@@ -72,7 +72,8 @@ pub use crate::wire::{
     normalize_key,
 };
 pub use crate::wire::{
-    Either, ErrorProbe, Failure, NotAnError, Unserializable, ViaList, ViaMap, ViaSerde, ViaText,
+    Either, ErrorProbe, Failure, NeverRefuses, NotAnError, Unserializable, ViaList, ViaMap,
+    ViaSerde, ViaText,
 };
 #[cfg(not(feature = "cluster"))]
 pub use no_grain::{Grain, GrainReference, GrainSpec};

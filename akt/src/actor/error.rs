@@ -338,22 +338,27 @@ pub enum AskError<E = Infallible> {
     /// The message is withdrawn and not handled. The exception is when two asks close the cycle
     /// simultaneously and both fail; the message may then have been handled.
     Deadlock(Arc<str>),
-    /// The handler ran, but its reply could not be returned, for example because it was too large.
+    /// The handler ran, but its reply could not be returned, for example because it was too large. Or it has
+    /// failed after an ask that may have taken effect, so that it is not safe to repeat.
     ReplyNotSent(Arc<str>),
     /// A durable actor could not load or save its state. See [`StoreError::may_have_written`].
     Store(StoreError),
     /// The handler ran and forwarded the ask, which was then not delivered for this reason.
     ForwardFailed(Box<AskFault>),
-    /// The handler returned a retryable error, which is a variant with `#[message(status = 503)]`.
+    /// The handler returned a retryable error: a variant with `#[message(status = 503)]`, or, from a grain, an
+    /// error that contains one or a transient `AskError`.
     /// Contains its message and those of its sources.
     ///
     /// A durable actor has undone the handler and has not stored its idempotency key, unless the reply
     /// was deferred.
     Unavailable(Arc<str>),
-    /// The handler returned a variant with `#[message(status = 500)]`. It is undone as for
+    /// The handler returned a variant with `#[message(status = 500)]`, or, from a grain, an error that contains a
+    /// cause such as an `io::Error`. It is undone as for
     /// [`Unavailable`](Self::Unavailable), but a retry is not expected to succeed.
     Internal(Arc<str>),
 }
+
+impl crate::wire::NeverRefuses for AskFault {}
 
 /// An ask failure other than the handler's own error.
 pub type AskFault = AskError<Infallible>;
@@ -515,6 +520,9 @@ impl<E> AskError<E> {
     }
 
     fn write_fault(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_transient() {
+            crate::wire::note_transient_error();
+        }
         match self {
             Self::Handler(_) => f.write_str("the handler returned an error"),
             Self::Timeout => f.write_str(

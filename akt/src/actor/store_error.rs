@@ -73,6 +73,8 @@ pub enum StoreErrorKind {
     NewerRelease,
     /// An idempotency key was reused with other arguments.
     KeyReused,
+    /// A call with this idempotency key is done, but its reply was too large to keep. This one has had no effect.
+    ReplyNotKept,
     /// The store has lost events that a query has already read, because it was restored from a
     /// backup or failed over to a standby that lagged.
     Rewound,
@@ -262,6 +264,7 @@ impl fmt::Display for StoreError {
             StoreErrorKind::Corrupt => "a stored record cannot be decoded",
             StoreErrorKind::Rejected => "the value cannot be stored",
             StoreErrorKind::KeyReused => "the idempotency key was first used with other arguments",
+            StoreErrorKind::ReplyNotKept => "the call is done, but the reply was not kept",
             StoreErrorKind::Config => "invalid persistence configuration",
             StoreErrorKind::NewerRelease => "this node must be upgraded to read a stored record",
             StoreErrorKind::Rewound => "the store went back in time",

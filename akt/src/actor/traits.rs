@@ -202,7 +202,7 @@ pub trait Protocol: Sized + 'static {
         let _ = ticket;
     }
 
-    /// Returns the message's reply, if its handler can return an error with the status 500 or 503.
+    /// Returns the message's reply, if its handler's error is a wire type, which may hold a failure.
     #[doc(hidden)]
     fn failing_reply(&mut self) -> Option<&mut dyn super::FailingReply> {
         None
@@ -218,6 +218,24 @@ pub trait Protocol: Sized + 'static {
     #[doc(hidden)]
     fn takes_mutable_context(&self) -> bool {
         false
+    }
+
+    /// Returns `true` if the message's handler is marked `idempotent`.
+    #[doc(hidden)]
+    fn is_idempotent(&self) -> bool {
+        false
+    }
+
+    /// Returns `true` if the message's reply is a `Streaming`.
+    #[doc(hidden)]
+    fn replies_with_stream(&self) -> bool {
+        false
+    }
+
+    /// Returns `true` if the message's handler can change neither its actor nor the store.
+    #[doc(hidden)]
+    fn only_reads(&self) -> bool {
+        self.is_read_only() && !self.takes_mutable_context()
     }
 
     /// The method that this message calls, for logs and dead letters.

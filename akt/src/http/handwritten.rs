@@ -43,6 +43,9 @@ impl Api {
     /// `#[on(call)]` hooks check them. To make a call as the service, use [`as_service`](super::as_service).
     /// A task that the route spawns has no privileges, unless you wrap its future in [`Caller::scope`].
     ///
+    /// If the request has an `Idempotency-Key`, the route's transactions and its calls that can change a durable grain
+    /// get keys that are derived from it, unless they have their own. So a repeated request has one effect.
+    ///
     /// The whole body is read before the handler runs, within the [`body_limit`](Self::body_limit). A handler
     /// that exceeds the [`timeout`](Self::timeout) is dropped with 504, and one that panics gets 500. A 400 with
     /// plain text, as axum's extractors return, becomes a [`Problem`]. A `POST` from another origin needs
@@ -170,6 +173,8 @@ impl Guard {
 
         // The context has no deadline, because the tells of the route and of its handlers would inherit it.
         let context = request::message_context(&parts.headers, caller.clone());
+        let keys = request::route_keys(&parts, &body, &caller)?;
+        let context = context.with_request_keys(keys.map(Arc::new));
         // The route consumes the request before it is known whether the response is an event stream.
         let authenticated =
             matches!(self.audience, Audience::Authorized).then(|| (parts.clone(), caller.clone()));

@@ -222,6 +222,8 @@ pub(super) struct Invocation {
     pub(super) input: Bytes,
     /// Scoped to the caller.
     pub(super) idempotency_key: Option<CallKey>,
+    /// The hash of the JSON of a request that needs no key to be repeated, if serde has read it.
+    pub(super) request_hash: Option<String>,
     pub(super) last_event_id: u64,
     pub(super) context: MessageContext,
     pub(super) client: Client,

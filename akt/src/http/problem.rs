@@ -50,6 +50,7 @@ classes! {
     TAKEN CONFLICT "taken" "A unique value is taken, and the handler's changes were discarded"
     WRONG_STATE CONFLICT "wrong-state" "The target's state does not allow the call"
     OUTDATED CONFLICT "outdated" "The client was generated for another version of a message"
+    REPLY_NOT_KEPT GONE "reply-not-kept" "The call is done, but the reply was not kept"
     TOO_LARGE PAYLOAD_TOO_LARGE "too-large" "The request is too large"
     NOT_JSON UNSUPPORTED_MEDIA_TYPE "not-json" "The content type must be application/json"
     UNSUPPORTED_ENCODING UNSUPPORTED_MEDIA_TYPE "unsupported-encoding" "The body must be sent without a Content-Encoding"
@@ -364,6 +365,7 @@ impl Problem {
             }
             AskFault::Store(error) => match error.kind() {
                 StoreErrorKind::KeyReused => Class::KEY_REUSED,
+                StoreErrorKind::ReplyNotKept => Class::REPLY_NOT_KEPT,
                 StoreErrorKind::Unavailable
                 | StoreErrorKind::Superseded
                 | StoreErrorKind::IndexIncomplete => Class::NOT_STORED,

@@ -10,14 +10,19 @@ use super::operation::{KeyUse, LAST_EVENT_ID};
 use super::problem::{Class, Problem};
 use super::unique_fields::UniqueFields;
 use crate::actor::call::kind::CallKey;
+use crate::actor::call::request_keys::RequestKeys;
 use crate::actor::call::trace::is_sampled;
 use crate::actor::{Caller, MessageContext};
 use crate::base::limits::HTTP_IDEMPOTENCY_KEY_BYTES;
 use crate::persistence::keys::http_key::HTTP_KEY_PREFIX;
+use crate::persistence::keys::retry_keys::CLIENT_KEY_PREFIX;
 use crate::wire::json::{Fields, Json, Object};
 use crate::wire::nested_json::read_json;
 
 pub(super) const IDEMPOTENCY_KEY: &str = "Idempotency-Key";
+
+/// Starts a key that the generated client has chosen for its own retries.
+const CLIENT_RETRY_MARK: &[u8] = b"akt-retry-";
 pub(super) const LAST_EVENT_ID_HEADER: &str = "Last-Event-ID";
 const BYTE_ORDER_MARK: &[u8] = b"\xEF\xBB\xBF";
 
@@ -161,6 +166,26 @@ pub(super) fn body_hash(body: Json<'_>) -> String {
     hex::encode(digest)
 }
 
+/// Returns the keys for the calls of a hand-written route, if its request has a key and can have an effect.
+pub(super) fn route_keys(
+    parts: &axum::http::request::Parts,
+    body: &[u8],
+    caller: &Caller,
+) -> Result<Option<RequestKeys>, Problem> {
+    if parts.method.is_safe() {
+        return Ok(None);
+    }
+    let Some(mut key) = idempotency_key(&parts.headers, KeyUse::Stored, caller)? else {
+        return Ok(None);
+    };
+    // The route may add a time or a new ID to the arguments, so the requests are compared instead.
+    let mut digest = Context::new(&SHA256);
+    digest.update(format!("{} {}\n", parts.method, parts.uri).as_bytes());
+    digest.update(body);
+    key.request_hash = Some(hex::encode(digest.finish()));
+    Ok(Some(RequestKeys::new(key)))
+}
+
 /// Hashes a key with the user, so that nobody gets another's reply.
 ///
 /// Stores hold these keys, so their derivation must never change.
@@ -181,7 +206,12 @@ fn scoped_key(key: &[u8], caller: &Caller) -> String {
     }
     let digest = digest.finish();
     let first = digest.as_ref().first_chunk().copied().unwrap_or_default();
-    format!("{HTTP_KEY_PREFIX}{:032x}", u128::from_be_bytes(first))
+    let prefix = if key.starts_with(CLIENT_RETRY_MARK) {
+        CLIENT_KEY_PREFIX
+    } else {
+        HTTP_KEY_PREFIX
+    };
+    format!("{prefix}{:032x}", u128::from_be_bytes(first))
 }
 
 /// Returns the call's context. Baggage is not read, because handlers may rely on it.

@@ -16,7 +16,9 @@ use futures_util::future::BoxFuture;
 use serde_json::{Value, json};
 
 use super::capacity::{self, Budget, Upload};
-use super::operation::{Answer, Input, Invocation, Kind, Operation, Output, Verbs, path_segment};
+use super::operation::{
+    Answer, Input, Invocation, KeyUse, Kind, Operation, Output, Verbs, path_segment,
+};
 use super::overload::{Client, PendingCall};
 use super::path::RoutePath;
 use super::problem::{Class, Problem};
@@ -345,10 +347,14 @@ impl Service {
             idempotency_key =
                 request::idempotency_key(&parts.headers, operation.keys, &target.caller)?;
         }
-        if let (Some(key), Some(body)) = (&mut idempotency_key, body)
-            && shapes.runs_serde(operation.input.shapes(), Direction::Input)
-        {
-            key.request_hash = Some(request::body_hash(body));
+        let mut request_hash = None;
+        let is_compared =
+            idempotency_key.is_some() || (is_post && operation.keys == KeyUse::Ignored);
+        if is_compared && shapes.runs_serde(operation.input.shapes(), Direction::Input) {
+            request_hash = body.map(request::body_hash);
+        }
+        if let Some(key) = &mut idempotency_key {
+            key.request_hash = request_hash.take();
         }
         let client = Client::of(parts, &target.caller)?;
         Ok(Invocation {
@@ -356,6 +362,7 @@ impl Service {
             key: target.key,
             input: input.into(),
             idempotency_key,
+            request_hash,
             last_event_id,
             context: request::message_context(&parts.headers, target.caller),
             client,

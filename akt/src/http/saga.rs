@@ -163,7 +163,8 @@ impl Invocation {
 async fn start<S: Saga>(invocation: Invocation) -> Result<Answer, Problem> {
     let saga = invocation.saga::<S>();
     let ask = {
-        let call = saga.start(invocation.decode()?).timeout(invocation.timeout);
+        let call = saga.start_for_request(&invocation.decode()?, invocation.request_hash);
+        let call = call.timeout(invocation.timeout);
         invocation.context.enter(|| call.into_future())
     };
     encode(&ask.await?).map(Answer::Value)

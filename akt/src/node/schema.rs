@@ -34,7 +34,7 @@ impl NodeBuilder {
     ///
     /// Both ignore damaged values, replayable snapshots, and values with a reference that only a running node
     /// resolves. They also let these fail to decode, which is reported when they are used: suspended sagas,
-    /// reminders and sends that are being postponed, replies that are older than `idempotency_ttl`, the replies of
+    /// reminders and sends that are being postponed, replies that are older than a day, the replies of
     /// transactions, unread signals that are not in `Saga::SIGNALS`, and events that a snapshot covers.
     ///
     /// ```

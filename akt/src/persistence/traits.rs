@@ -68,10 +68,6 @@ pub struct DurableOptions {
     pub snapshot_version: u64,
     pub has_complete_history: bool,
     pub keep_events: u64,
-    pub idempotency_window: u64,
-    /// Whether `idempotency_window` was given.
-    pub has_idempotency_window: bool,
-    pub idempotency_ttl: Option<Duration>,
     /// `Duration::MAX` keeps keys forever, and `None` selects the default of 30 days.
     pub idempotency_max_age: Option<Duration>,
     pub has_transient_fields: bool,
@@ -90,9 +86,6 @@ impl DurableOptions {
         snapshot_version: 1,
         has_complete_history: false,
         keep_events: u64::MAX,
-        idempotency_window: limits::IDEMPOTENCY_WINDOW,
-        has_idempotency_window: false,
-        idempotency_ttl: None,
         idempotency_max_age: None,
         has_transient_fields: false,
         describe: |_| {},
@@ -178,8 +171,8 @@ impl<A: Actor> Ctx<A> {
     /// Deletes the stored state and events when the handler returns, and resets the stored fields
     /// to their initial values.
     ///
-    /// Reminders and durable sends are not affected. Idempotency keys and their replies remain until
-    /// they expire.
+    /// This cancels the grain's reminders, except those that the same handler sets. Tasks and durable sends
+    /// are not affected. Idempotency keys and their replies remain until they expire.
     ///
     /// ```
     /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
@@ -191,7 +184,12 @@ impl<A: Actor> Ctx<A> {
     where
         A: Durable,
     {
-        self.entity().delete_state();
+        let entity = self.entity();
+        entity.delete_state();
+        // Only a grain has reminders.
+        if self.base().owner().is_some() {
+            entity.cancel_earlier_reminders();
+        }
     }
 
     pub(crate) fn entity(&mut self) -> Arc<Entity> {

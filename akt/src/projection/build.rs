@@ -32,6 +32,7 @@ const HAS_STORE_ID: u8 = 4;
 const HAS_PIN: u8 = 8;
 const NEEDS_BACKFILL: u8 = 16;
 const LACKS_SETUP: u8 = 32;
+const HAS_PART_KEYS: u8 = 64;
 
 /// Differs between projections, and between the builds of each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -65,6 +66,41 @@ pub(super) struct Build {
     /// that version 0.1.2 wrote last.
     pub(super) store_id: Option<u64>,
     pub(super) pin: Option<VersionPin>,
+    /// `None` for a root, and for a part that version 0.1 wrote last.
+    pub(super) part_keys: Option<PartKeys>,
+}
+
+/// Keeps the idempotency keys of a part from those of the other parts that read the same kind.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct PartKeys {
+    /// It is stored, so that it outlasts a rename.
+    pub(super) id: u64,
+    /// The events from before this time keep the key with which version 0.1 may have begun to handle them.
+    pub(super) since: u64,
+}
+
+impl PartKeys {
+    /// Returns `None` if the record with this name is a root.
+    pub(super) fn new(name: &str, since: u64) -> Option<Self> {
+        let id = stable_id(name);
+        name.contains(super::parts::SEPARATOR)
+            .then_some(Self { id, since })
+    }
+}
+
+/// What a build adds to the idempotency keys of its events.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct KeySuffix {
+    pub(super) generation: Generation,
+    pub(super) part: Option<PartKeys>,
+}
+
+impl KeySuffix {
+    /// That of a query.
+    pub(super) const NONE: Self = Self {
+        generation: Generation::FIRST,
+        part: None,
+    };
 }
 
 /// The hash of an `app_version`.
@@ -89,6 +125,7 @@ impl Build {
             is_incomplete: false,
             store_id: None,
             pin: None,
+            part_keys: None,
         }
     }
 
@@ -107,11 +144,15 @@ impl Build {
             | (u8::from(self.lacks_setup) * LACKS_SETUP)
             | (u8::from(self.is_incomplete) * IS_INCOMPLETE)
             | (u8::from(self.store_id.is_some()) * HAS_STORE_ID)
-            | (u8::from(self.pin.is_some()) * HAS_PIN);
+            | (u8::from(self.pin.is_some()) * HAS_PIN)
+            | (u8::from(self.part_keys.is_some()) * HAS_PART_KEYS);
         let mut numbers = vec![self.generation.0];
         numbers.extend(self.store_id);
         if let Some(pin) = self.pin {
             numbers.extend([pin.version.0, pin.time]);
+        }
+        if let Some(keys) = self.part_keys {
+            numbers.extend([keys.id, keys.since]);
         }
         let bytes = std::iter::once(flags).chain(numbers.into_iter().flat_map(u64::to_be_bytes));
         for (index, byte) in (0..).zip(bytes) {
@@ -136,6 +177,12 @@ impl Build {
             build.pin = Some(VersionPin {
                 version: AppVersion(number()?),
                 time: number()?,
+            });
+        }
+        if flags & HAS_PART_KEYS != 0 {
+            build.part_keys = Some(PartKeys {
+                id: number()?,
+                since: number()?,
             });
         }
         Some(build)

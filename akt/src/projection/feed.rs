@@ -5,7 +5,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
 
-use super::build::Generation;
+use super::build::{Generation, KeySuffix};
 use crate::actor::{Actor, StoreError, WireProtocol};
 use crate::grain::Grain;
 use crate::persistence::records::format::{self, DecodeFailure, rejected};
@@ -44,7 +44,7 @@ pub struct Event<K, T> {
     /// Its position within the slice.
     pub position: u64,
     kind_id: u64,
-    generation: Generation,
+    suffix: KeySuffix,
 }
 
 /// An event is the same whichever build or query has read it.
@@ -66,14 +66,19 @@ impl<K, T> Event<K, T> {
     ///
     /// It is the same across retries, restarts and handoffs, but changes with each
     /// [rebuild](super::ProjectionHandle::rebuild), so a grain that the setup has cleared applies the
-    /// event again. It differs between projections, so several can call one grain.
-    /// In queries, it equals [`id`](Self::id). It has at most 82 ASCII characters.
+    /// event again. It differs between projections and their parts, so several can call one grain.
+    /// In queries, it equals [`id`](Self::id). It has at most 100 ASCII characters.
     #[must_use]
     pub fn idempotency_key(&self) -> String {
-        match self.generation {
-            Generation::FIRST => self.id(),
-            Generation(generation) => format!("{}-r{generation:x}", self.id()),
-        }
+        let generation = match self.suffix.generation {
+            Generation::FIRST => String::new(),
+            Generation(generation) => format!("-r{generation:x}"),
+        };
+        let part = match self.suffix.part {
+            Some(part) if system_time(part.since) <= self.time => format!("-p{:x}", part.id),
+            _ => String::new(),
+        };
+        format!("{}{generation}{part}", self.id())
     }
 
     /// Returns an ID that is the same on every delivery, even in a rebuild. It has at most 64 ASCII
@@ -211,7 +216,7 @@ impl<K: GrainKey, T> Feed<K, T> {
         &self,
         system: &ActorSystem,
         stored: &store::Event,
-        generation: Generation,
+        suffix: KeySuffix,
     ) -> Result<Option<Event<K, T>>, DecodeFailure> {
         if stored.data.is_empty() {
             return Ok(None);
@@ -225,7 +230,7 @@ impl<K: GrainKey, T> Feed<K, T> {
             slice: stored.entity.slice(),
             position: stored.position,
             kind_id: self.kind_id,
-            generation,
+            suffix,
         }))
     }
 

@@ -617,6 +617,7 @@ pub(super) fn rebuilt_as(record: &Record, generation: Generation) -> Control {
     let reads_states = control.build.is_some_and(|build| build.reads_states);
     let build = Build {
         lacks_setup: control.lacks_setup(),
+        part_keys: super::build::PartKeys::new(&record.name, 0),
         ..Build::from_start(generation, reads_states)
     };
     Control {

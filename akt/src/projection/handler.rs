@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
-use super::build::Generation;
+use super::build::KeySuffix;
 use super::{Event, Feed, OnError};
 use crate::base::backoff::Backoff;
 use crate::base::{panic, time};
@@ -95,7 +95,7 @@ pub(super) trait Handler: Send + Sync {
         &self,
         system: &ActorSystem,
         event: &store::Event,
-        generation: Generation,
+        suffix: KeySuffix,
         sql: &mut Transaction,
     ) -> Started;
 
@@ -103,7 +103,7 @@ pub(super) trait Handler: Send + Sync {
         &self,
         system: &ActorSystem,
         event: &store::Event,
-        generation: Generation,
+        suffix: KeySuffix,
         error: &str,
     ) -> Option<Work>;
 
@@ -120,10 +120,10 @@ impl<K: GrainKey, T> Handler for Closures<K, T> {
         &self,
         system: &ActorSystem,
         event: &store::Event,
-        generation: Generation,
+        suffix: KeySuffix,
         sql: &mut Transaction,
     ) -> Started {
-        match self.feed.decode(system, event, generation) {
+        match self.feed.decode(system, event, suffix) {
             Ok(Some(event)) if self.filter.as_ref().is_none_or(|accepts| accepts(&event)) => {
                 (self.handle)(event, system, sql)
             }
@@ -140,19 +140,19 @@ impl<K: GrainKey, T> Handler for Closures<K, T> {
         &self,
         system: &ActorSystem,
         event: &store::Event,
-        generation: Generation,
+        suffix: KeySuffix,
         error: &str,
     ) -> Option<Work> {
         let hook = self.dead_letter.as_ref()?;
         Some(hook(SkippedEvent {
-            event: self.feed.decode(system, event, generation).ok().flatten(),
+            event: self.feed.decode(system, event, suffix).ok().flatten(),
             stored: event.clone(),
             error: error.to_owned(),
         }))
     }
 
     fn check(&self, system: &ActorSystem, event: &store::Event) -> Started {
-        match self.feed.decode(system, event, Generation::FIRST) {
+        match self.feed.decode(system, event, KeySuffix::NONE) {
             Ok(_) => Ok(None),
             Err(reason) => Err(Failure::new(format_args!("cannot decode it: {reason}"))),
         }

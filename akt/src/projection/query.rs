@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt, future};
 
-use super::build::Generation;
+use super::build::KeySuffix;
 use super::heads::Heads;
 use super::page::{self, position, set_position};
 use super::rewind::{self, Marks};
@@ -108,7 +108,7 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
         let system = system.clone();
         let decode = move |event| {
             future::ready(
-                self.decode(&system, &event, Generation::FIRST)
+                self.decode(&system, &event, KeySuffix::NONE)
                     .map_err(|failure| failure.of(self.describe(&event))),
             )
         };

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::build::{Build, Generation, VersionPin};
+use super::build::{Build, Generation, KeySuffix, VersionPin};
 use super::history;
 use super::page::{SlicePosition, position};
 use super::parts::root_name;
@@ -104,6 +104,13 @@ impl Control {
     pub(super) fn generation(&self) -> Generation {
         self.build
             .map_or(Generation::FIRST, |build| build.generation)
+    }
+
+    pub(super) fn key_suffix(&self) -> KeySuffix {
+        KeySuffix {
+            generation: self.generation(),
+            part: self.build.and_then(|build| build.part_keys),
+        }
     }
 
     pub(super) fn is_incomplete(&self) -> bool {

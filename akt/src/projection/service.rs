@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, join3};
@@ -9,7 +10,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::backfill::Backfiller;
-use super::build::{self, Build, Generation};
+use super::build::{self, Build, Generation, PartKeys};
 use super::handler::{Definition, Options};
 use super::heads::Heads;
 use super::page::{SlicePosition, position};
@@ -32,7 +33,7 @@ use crate::persistence::Store;
 use crate::persistence::journal::{Journal, startup};
 use crate::persistence::store::{
     PollRead, PollResult, Positions, ProjectionChange, SLICES, SaveOutcome, Statement, bounded,
-    retry_at_start,
+    retry_at_start, unix_millis,
 };
 use crate::system::{ActorSystem, Phase};
 
@@ -193,22 +194,30 @@ async fn prepare(system: &ActorSystem, options: &Options) -> Result<Record, Proj
     if options.uses_sql {
         require_sql(&*store, options.name).await?;
     }
-    note_setup(&*store, options).await?;
+    note_release(&*store, options, system.wall_time()).await?;
     let record = import::load_checked(&*store, options, system.wall_time()).await?;
     build::mark_started(&*store, options.name).await?;
     Ok(record)
 }
 
 /// Records whether the release that has started last has a setup, for the nodes that control the projection.
-async fn note_setup(store: &dyn Store, options: &Options) -> Result<(), ProjectionError> {
+/// Also gives a part of version 0.1 its own keys, since no such node can handle an event that is written after `now`.
+async fn note_release(
+    store: &dyn Store,
+    options: &Options,
+    now: SystemTime,
+) -> Result<(), ProjectionError> {
     // Whether a write commits or loses to another node's, the next load shows the result.
     loop {
         let mut record = load_or_create(store, options).await?;
-        match &mut record.control.build {
-            Some(build) if build.lacks_setup != options.lacks_setup() => {
-                build.lacks_setup = options.lacks_setup();
-            }
-            _ => return Ok(()),
+        let stored = record.control.build;
+        if let Some(build) = &mut record.control.build {
+            let part_keys = PartKeys::new(&record.name, unix_millis(now));
+            build.lacks_setup = options.lacks_setup();
+            build.part_keys = build.part_keys.or(part_keys);
+        }
+        if record.control.build == stored {
+            return Ok(());
         }
         let change = ProjectionChange::Update {
             data: record.control.encode()?,
@@ -286,6 +295,7 @@ async fn create(store: &dyn Store, options: &Options) -> Result<(), StoreError> 
     }
     if let Some(build) = &mut record.control.build {
         build.lacks_setup = options.lacks_setup();
+        build.part_keys = PartKeys::new(options.name, 0);
     }
     let change = ProjectionChange::Create {
         data: record.control.encode()?,

@@ -74,23 +74,37 @@ impl<S: Saga> SagaRef<S> {
         &self.id
     }
 
-    /// Starts the saga. The reply is `false` if its ID was already in use, so it is safe to retry.
+    /// Starts the saga. The reply is `false` if it was already started with the same input, so it is safe to retry.
+    /// With another input, the call fails with [`KeyReused`](crate::persistence::StoreErrorKind::KeyReused).
     ///
     /// Once the call has returned, the saga runs to its end without the caller. A durable grain can
     /// pass the call to `Ctx::send_durable`.
     ///
-    /// A saga exists, and can be canceled, once such a send is committed. A node warns once per kind of a likely
-    /// reuse of an ID: a start whose input differs from that of the running saga, a durable start of a saga that has
-    /// ended, or a signal to a deleted saga. Deleting a saga also deletes the idempotency keys of calls to it.
+    /// A saga exists, and can be canceled, once such a send is committed. Deleting a saga frees its ID, and also
+    /// deletes the idempotency keys of calls to it.
     pub fn start(&self, input: S) -> Call<'_, impl WireProtocol + Send + use<S>, bool> {
-        self.host.start(Payload::of(&self.system, &input))
+        #[cfg(feature = "http")]
+        let request =
+            crate::actor::call::message_context::request_keys().and_then(|it| it.request_hash());
+        #[cfg(not(feature = "http"))]
+        let request = None;
+        self.start_for_request(&input, request)
+    }
+
+    /// `request` is the hash of the HTTP request from which the input was made.
+    pub(crate) fn start_for_request(
+        &self,
+        input: &S,
+        request: Option<String>,
+    ) -> Call<'_, impl WireProtocol + Send + use<S>, bool> {
+        self.host.start(Payload::of(&self.system, input), request)
     }
 
     /// Sends a signal, which the saga keeps until it [receives](super::SagaCtx::receive) it. The saga
     /// need not have started.
     ///
     /// Add an idempotency key to make the call safe to retry. A durable grain can pass it to
-    /// `Ctx::send_durable`.
+    /// `Ctx::send_durable_or`.
     ///
     /// A wait ends with the earliest of its signal, timeout and deadline, even if the host was down. A durable
     /// signal counts from when it was sent, and any other from when it was accepted. A late one is left for a later

@@ -15,13 +15,12 @@ use parking_lot::Mutex;
 use super::child::{ParentId, Request};
 use super::engine::{Effects, Engine, StartedTask};
 use super::function::Function;
+use super::input::FirstInput;
 use super::journal::{Entry, Journal, Remains, State};
 use super::lost_attempt::KeyRecordSlot;
 use super::payload::{CheckInput, Payload};
 use super::replay::Kind;
-use super::report::{
-    announce, report_late_signal, report_reused_id, report_start_of_ended, report_unread,
-};
+use super::report::{announce, report_late_signal, report_start_of_ended, report_unread};
 use super::signal::{Buffered, Capacity};
 use super::signal_pages::{self, Page};
 use super::status::Command;
@@ -30,6 +29,7 @@ use super::step_records::StepRecords;
 use super::{Saga, SagaFilter, SagaHistory, SagaStatus, SignalError, status_index};
 use crate::actor::call::message_context::Scope;
 use crate::actor::step::OutputGate;
+use crate::actor::{AskFault, StoreError, StoreErrorKind};
 use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
 use crate::persistence::entity::{AwaitedResponse, Entity};
@@ -37,7 +37,7 @@ use crate::persistence::index::IndexSpec;
 use crate::persistence::records::format::{self, rejected};
 use crate::persistence::records::stored_call::{CallFailure, StoredCall, StoredFailure};
 use crate::persistence::store::Record;
-use crate::system::SystemExt;
+use crate::system::{ActorSystem, SystemExt};
 use crate::wire::MethodId;
 use crate::wire::inspect::Composite;
 
@@ -53,6 +53,7 @@ pub struct Host<S: Saga> {
     #[default]
     timeline: Vec<Entry>,
     remains: Option<Remains>,
+    first_input: Option<FirstInput>,
     #[transient]
     steps: StepRecords,
     /// The mutex only makes the grain `Sync`.
@@ -83,6 +84,7 @@ impl<S: Saga> Default for Host<S> {
             state: State::NotStarted,
             timeline: Vec::new(),
             remains: None,
+            first_input: None,
             steps: StepRecords::default(),
             function: Mutex::default(),
             wake: None,
@@ -109,28 +111,38 @@ impl<S: Saga> Host<S> {
         Ok(())
     }
 
-    #[handler]
-    pub fn start(&mut self, input: Payload, ctx: &mut Ctx<Self>) -> bool {
-        if self.is_started() {
-            // A saga that has continued no longer has its first input.
-            if let Some(journal) = self.state.journal()
-                && journal.run == 0
-                && input
-                    .into_stored()
-                    .is_ok_and(|new| !format::is_same_value(&new, &journal.input))
-            {
-                report_reused_id(&ctx.system(), S::NAME, ctx.key::<String>());
-            }
-            // The input is no longer stored, so a repeat looks the same as new work.
-            if self.state.journal().is_none() && ctx.entity().step().handles_stored_call {
-                report_start_of_ended(&ctx.system(), S::NAME, ctx.key::<String>());
-            }
-            return false;
-        }
-        if let Some(input) = stored(input, Some(Payload::check::<S>), ctx) {
+    /// `request` is the hash of the HTTP request from which the input was made.
+    #[handler(idempotent)]
+    pub fn start(
+        &mut self,
+        input: Payload,
+        request: Option<String>,
+        reply: Reply<bool>,
+        ctx: &mut Ctx<Self>,
+    ) {
+        let Some(input) = stored(input, Some(Payload::check::<S>), ctx) else {
+            return reply.ok(false);
+        };
+        let system = ctx.system();
+        let given = FirstInput::of::<S>(&system, &input).map(|it| it.with_request(request));
+        if !self.is_started() {
+            self.first_input = given;
             self.update(ctx, |engine, state| _ = engine.start(state, input));
+            return reply.ok(true);
         }
-        true
+
+        self.note_first_input(&system, None);
+        let both = self.first_input.as_ref().zip(given.as_ref());
+        if both.is_some_and(|(first, given)| first.differs(given)) {
+            let detail = "a saga with this ID was started with another input; use a new ID";
+            let error = StoreError::new(StoreErrorKind::KeyReused, detail);
+            return reply.complete(Err(AskFault::Store(error)));
+        }
+        // akt 0.1 kept nothing of an ended saga's input, so a repeat looks the same as new work.
+        if self.first_input.is_none() && ctx.entity().step().handles_stored_call {
+            report_start_of_ended(&system, S::NAME, ctx.key::<String>());
+        }
+        reply.ok(false);
     }
 
     // The journal is committed along with a refusal, because handling any message can advance the saga.
@@ -366,6 +378,18 @@ impl<S: Saga> Host<S> {
         }
     }
 
+    /// Hashes the input of a child, or of a saga that akt 0.1 has started, while it is still stored.
+    fn note_first_input(&mut self, system: &ActorSystem, ended: Option<&Journal>) {
+        if self.first_input.is_some() {
+            return;
+        }
+        // A saga that has continued no longer has its first input.
+        let journal = ended.or(self.state.journal());
+        if let Some(journal) = journal.filter(|it| it.run == 0 && !it.awaits_start) {
+            self.first_input = FirstInput::of::<S>(system, &journal.input);
+        }
+    }
+
     fn record(&mut self, token: u64, outcome: Outcome, ctx: &mut Ctx<Self>) {
         self.update(ctx, |engine, state| {
             if let Some(journal) = state.journal_mut() {
@@ -391,6 +415,7 @@ impl<S: Saga> Host<S> {
     ) {
         let entity = ctx.entity();
         let system = ctx.system();
+        self.note_first_input(&system, None);
         let before = self.state.status();
         let was_final = self.state.is_final();
         let attempt = self.state.keyed_attempt();
@@ -422,22 +447,28 @@ impl<S: Saga> Host<S> {
         if let Some(journal) = self.state.journal_mut() {
             signal_pages::write_excess(&entity, journal);
         }
-        if let Some(journal) = engine.effects.ended.take() {
+        let ended = engine.effects.ended.take();
+        if let Some(journal) = &ended {
             report_unread(&entity, &system, engine.id, &journal.signals);
             signal_pages::delete(&entity, &journal.signals);
-            let remains = Remains::of(&journal);
+            let remains = Remains::of(journal);
             if S::RETENTION.is_some() {
                 self.remains = Some(remains);
-                self.timeline = journal.into_timeline();
             } else {
                 self.remains = remains.without_data();
             }
         }
         announce(&entity, &system, engine.id, before, &self.state);
         let effects = engine.effects;
+        self.note_first_input(&system, ended.as_ref());
+        if let Some(journal) = ended
+            && S::RETENTION.is_some()
+        {
+            self.timeline = journal.into_timeline();
+        }
         self.apply(ctx, &entity, effects);
         if matches!(self.state, State::NotStarted) {
-            ctx.delete_state();
+            entity.delete_state();
         }
         if let Some(retention) = S::RETENTION.filter(|_| !was_final && self.state.is_final()) {
             ctx.reminder(EXPIRY_REMINDER)
@@ -548,6 +579,7 @@ pub struct Stored {
     #[default]
     pub(super) timeline: Vec<Entry>,
     pub(super) remains: Option<Remains>,
+    pub(super) first_input: Option<FirstInput>,
 }
 
 #[cfg(test)]

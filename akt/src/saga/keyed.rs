@@ -15,7 +15,7 @@ use bytes::Bytes;
 use super::lost_attempt::{AttemptGuard, KeyRecordSlot, SagaName};
 use super::step::{AttemptError, Outcome, ask_plainly};
 use crate::actor::call::kind::{CallKey, CallKind};
-use crate::actor::{AskFault, InboundCall, SendFault};
+use crate::actor::{AskFault, InboundCall, SendFault, StoreErrorKind};
 use crate::base::backoff::Backoff;
 use crate::base::time::{self, Instant};
 use crate::grain::Grains;
@@ -66,6 +66,12 @@ pub(super) struct Caller {
     /// The [record](super::lost_attempt) of the attempt, if it has one.
     pub(super) record: Option<RecordId>,
     pub(super) key_record: KeyRecordSlot,
+}
+
+/// Returns `true` if the call was handled, and no repeat can get its reply.
+fn lacks_reply(fault: &AskFault) -> bool {
+    matches!(fault, AskFault::ReplyNotSent(_))
+        || matches!(fault, AskFault::Store(error) if error.kind() == StoreErrorKind::ReplyNotKept)
 }
 
 /// Returns `true` if the grain takes no idempotency keys, or lacks the handler.
@@ -137,7 +143,7 @@ impl KeyedAction {
                     let index = index.to_owned();
                     return Err(AttemptError::Taken { index });
                 }
-                AskFault::ReplyNotSent(_) => {
+                _ if lacks_reply(&fault) => {
                     return Err(AttemptError::ResultLost(fault.to_string()));
                 }
                 _ if self.is_of_unknown_kind && is_refusal(&fault) => {

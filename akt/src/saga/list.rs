@@ -161,6 +161,7 @@ impl Sagas {
             state: State::Abandoned,
             timeline: Vec::new(),
             remains: None,
+            first_input: None,
         })?;
         let replace = |stored| -> BoxFuture<'_, _> {
             Box::pin(async {
@@ -200,6 +201,7 @@ impl Sagas {
                 state,
                 timeline,
                 remains,
+                ..
             } = decode(&stored)?;
             let entity = EntityId::new(self.kind.name, saga.key().clone());
             let steps = StepRecords::load(&self.system, &entity, &state).await?;

@@ -17,6 +17,7 @@ mod history;
 #[allow(unreachable_pub, reason = "only `pub` handlers can be called remotely")]
 mod host;
 mod index;
+mod input;
 mod journal;
 mod keyed;
 mod keys;

@@ -86,17 +86,6 @@ pub(super) fn report_unread(
     entity.hold_in_step(Output::Run(Box::new(report)));
 }
 
-/// Warns, once for each kind, that a start with a different input was ignored.
-pub(super) fn report_reused_id(system: &ActorSystem, kind: &'static str, id: &str) {
-    if system.is_first_warning("reused saga ID", kind) {
-        tracing::warn!(
-            saga = %kind,
-            ?id,
-            "ignoring a start that reuses a saga's ID with a different input; use a new ID"
-        );
-    }
-}
-
 /// Warns, once for each kind, that a start was ignored although its sender cannot learn that.
 pub(super) fn report_start_of_ended(system: &ActorSystem, kind: &'static str, id: &str) {
     if system.is_first_warning("durable start of an ended saga", kind) {

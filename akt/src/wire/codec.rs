@@ -67,6 +67,16 @@ pub trait Wire: Sized + Send + 'static {
     #[doc(hidden)]
     fn describe_wire(schema: &mut SchemaWriter);
 
+    /// Whether the type itself has a variant with the status 500 or 503.
+    #[doc(hidden)]
+    const DECLARES_FAILURE: bool = false;
+
+    /// Describes the value if it is such a variant.
+    #[doc(hidden)]
+    fn declared_failure(&self) -> Option<super::Failure> {
+        None
+    }
+
     /// Pads `out` to a multiple of 16 bytes and appends the serialized value.
     ///
     /// # Errors
@@ -159,6 +169,12 @@ fn check_size(bytes: &[u8]) -> Result<(), DecodeError> {
 }
 
 impl<T: Schema> Wire for T {
+    const DECLARES_FAILURE: bool = T::MAY_FAIL;
+
+    fn declared_failure(&self) -> Option<super::Failure> {
+        T::failure(self)
+    }
+
     fn describe_wire(schema: &mut SchemaWriter) {
         Self::describe(schema);
     }

@@ -36,6 +36,11 @@ pub(crate) fn has_check<T: Wire>() -> bool {
     known::<T>().has_check
 }
 
+/// Returns `true` if a part of the type is a cause, or has a variant with the status 500 or 503.
+pub(crate) fn has_failure<T: Wire>() -> bool {
+    known::<T>().has_failure
+}
+
 /// The cached properties of a schema.
 #[derive(Clone, Copy)]
 struct Known {
@@ -43,6 +48,7 @@ struct Known {
     deep: bool,
     has_codec: bool,
     has_check: bool,
+    has_failure: bool,
 }
 
 fn known<T: Wire>() -> Known {
@@ -77,6 +83,7 @@ fn compute(visit: fn(&mut SchemaWriter)) -> Known {
         deep: schema.is_deep(),
         has_codec: schema.has_codec(),
         has_check: schema.has_check,
+        has_failure: schema.has_failure,
         fingerprint: xxh3_64(&schema.into_description()),
     }
 }

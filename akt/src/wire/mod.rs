@@ -64,10 +64,11 @@ pub(crate) use contents::causes_inside_codecs;
 pub(crate) use conversion::NOT_NORMAL;
 pub(crate) use default_conflict::{DefaultConflict, conflict_annotations};
 pub use error::{DecodeError, EncodeError, KeyError};
+pub(crate) use failure::{failure_inside, note_transient_error};
 pub use fingerprint::fingerprint;
-pub(crate) use fingerprint::fold_fingerprint;
 #[cfg(feature = "saga")]
 pub(crate) use fingerprint::has_check;
+pub(crate) use fingerprint::{fold_fingerprint, has_failure};
 pub(crate) use id::KindId;
 #[cfg(any(feature = "cluster", feature = "persistence"))]
 pub(crate) use id::is_same_type_name;
@@ -125,7 +126,7 @@ pub use self::{
     conversion::{ConvertsBack, convert, copy_message, normalize_key},
     direct::{Directly, NotTravelling, TravelProbe},
     error::WireFailure,
-    failure::{ErrorProbe, Failure, NotAnError},
+    failure::{ErrorProbe, Failure, NeverRefuses, NotAnError},
     field_codec::{CodedField, SkipCodec, ViaCodec},
     id::{Method, MethodId, assert_protocol_apart, assert_unique_methods},
     key_shape::KeyShape,

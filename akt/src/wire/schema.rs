@@ -148,6 +148,7 @@ pub struct SchemaWriter {
     pub(super) may_show_redacted: bool,
     /// Whether a part of the type declares a check.
     pub(super) has_check: bool,
+    pub(super) has_failure: bool,
     /// While it is set, the parts of a type are listed here instead of being described.
     outline: Option<Outline>,
 }
@@ -314,6 +315,12 @@ impl SchemaWriter {
     #[doc(hidden)]
     pub fn note_check(&mut self) {
         self.has_check = true;
+    }
+
+    /// Notes that the type is a cause, or has a variant with the status 500 or 503.
+    #[doc(hidden)]
+    pub fn note_failure(&mut self) {
+        self.has_failure = true;
     }
 
     /// Returns where to record facts about serde, unless nothing will read them.

@@ -27,9 +27,8 @@ pub(crate) fn register(builder: NodeBuilder, here: u16) -> NodeBuilder {
         })
 }
 
-/// An aircraft. While the reader retries a flight, at most one window of earlier flights and one of
-/// later flights can arrive, so the aircraft remembers that many keys.
-#[grain(key = (u64, Tail), name = "flights.durable.Aircraft", durable(idempotency_window = 4096))]
+/// An aircraft.
+#[grain(key = (u64, Tail), name = "flights.durable.Aircraft", durable)]
 #[derive(Debug, Default)]
 pub(crate) struct Aircraft {
     #[transient]

@@ -3,8 +3,7 @@
 //! The position is saved after the calls, so a crash repeats some of them. Each has its offset as its
 //! idempotency key, so the grain ignores the repeat, as it does those of a second consumer.
 //!
-//! A grain must still have the key by then. It keeps its last 1,024 keys, and all of the last hour. If
-//! other callers add more during a longer outage of the consumer, raise `idempotency_ttl`.
+//! A grain must still have the key by then. It keeps each for 30 days, unless it sets `idempotency_max_age`.
 //!
 //! rskafka has no consumer groups, and does not filter out the records of aborted transactions. For
 //! those, use rdkafka with the same keys. A recreated topic repeats its offsets, so give it a new name.
@@ -17,7 +16,7 @@ use rskafka::record::RecordAndOffset;
 
 use crate::Account;
 
-/// The most records that a crash repeats. It must stay below the grains' `idempotency_window`.
+/// The most records that a crash repeats.
 const BATCH: usize = 256;
 const FETCH_BYTES: i32 = 1 << 20;
 const FETCH_WAIT_MILLIS: i32 = 500;

@@ -48,7 +48,7 @@ impl Shop {
         let world = World::of(&ctx.system());
         let op = entry.op;
         ctx.emit(entry);
-        ctx.send_durable(buyer.post(Leg::Receipt.of(op, 0)));
+        ctx.send_durable_ignoring_refusal(buyer.post(Leg::Receipt.of(op, 0)));
         let _ = ctx.this().note(op).tell();
         if world.uses(Feature::Timers) {
             self.set_timer(op, SECOND, ctx);

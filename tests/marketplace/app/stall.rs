@@ -164,7 +164,7 @@ impl Stall {
     #[handler]
     pub fn forward(&mut self, to: u64, change: Change, ctx: &mut Ctx<Self>) {
         let stall = ctx.grain::<Self>(to);
-        ctx.send_durable(stall.change(change, Ending::Commit));
+        ctx.send_durable_ignoring_refusal(stall.change(change, Ending::Commit));
     }
 
     #[handler]

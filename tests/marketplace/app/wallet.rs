@@ -129,6 +129,30 @@ impl Wallet {
         ctx.send_durable_or(basket.prepay(op), |me| me.post(Leg::Refund.of(op, amount)));
     }
 
+    #[handler]
+    pub fn settle_later(&mut self, op: OpId, payee: WalletRef, ctx: &mut Ctx<Self>) {
+        ctx.send_durable(ctx.this().settle(op, payee));
+    }
+
+    #[handler]
+    pub async fn settle(&mut self, op: OpId, payee: WalletRef) -> anyhow::Result<()> {
+        payee.receive(op).idempotency_key(op.to_string()).await?;
+        self.ticks.entry(op).or_default().push(Duration::ZERO);
+        Ok(())
+    }
+
+    /// Its dependency is down the first time.
+    #[handler]
+    pub fn receive(&mut self, op: OpId, ctx: &Ctx<Self>) -> std::io::Result<()> {
+        self.ticks.entry(op).or_default().push(Duration::ZERO);
+        let world = World::of(&ctx.system());
+        if world.is_marked(Mark::Outage(op)) {
+            return Ok(());
+        }
+        world.mark(Mark::Outage(op));
+        Err(std::io::ErrorKind::ConnectionRefused.into())
+    }
+
     /// Returns the true time.
     #[handler]
     pub fn remind(&mut self, op: OpId, repeats: bool, ctx: &mut Ctx<Self>) -> Duration {
@@ -165,13 +189,13 @@ impl Wallet {
     #[handler]
     pub fn approve(&mut self, op: OpId, ctx: &mut Ctx<Self>) {
         let saga = ctx.saga::<Order>(op.to_string());
-        ctx.send_durable(saga.signal(Approval));
+        ctx.send_durable_ignoring_refusal(saga.signal(Approval));
     }
 
     #[handler]
     pub fn bid(&mut self, op: OpId, bid: u32, ctx: &mut Ctx<Self>) {
         let saga = ctx.saga::<Auction>(op.to_string());
-        ctx.send_durable(saga.signal(Bid(bid)));
+        ctx.send_durable_ignoring_refusal(saga.signal(Bid(bid)));
     }
 
     /// Starts the task before it checks the funds, which only a transaction undoes.

@@ -8,6 +8,7 @@ mod in_memory;
 mod neighbor;
 mod operator;
 mod payments;
+mod repeats;
 mod sagas;
 mod stored_calls;
 mod tasks;
@@ -107,4 +108,10 @@ kinds! {
 kinds! {
     NEIGHBOR_KINDS:
     1 neighbor::make_trouble [BadNeighbor]
+}
+
+kinds! {
+    REPEAT_KINDS:
+    1 repeats::late_repeat [Repeats]
+    1 repeats::outage_behind_a_grain [Repeats]
 }

@@ -48,7 +48,7 @@ impl Order {
     #[handler]
     pub fn check_out(&self, ctx: &mut Ctx<Self>) {
         let this = ctx.grain::<Self>(ctx.key().clone());
-        ctx.send_durable(this.ship(MARKUP.into()));
+        ctx.send_durable_ignoring_refusal(this.ship(MARKUP.into()));
         ctx.send_durable(this.charge(1250, "4111-secret".into()));
         ctx.reminder("abandoned")
             .once(Duration::from_hours(24), |order| order.check_out());

@@ -12,7 +12,7 @@ use akt_tests::harness::Network;
 use crate::datacenter::fixtures::*;
 
 /// Remembers only its last key, except for those of sagas.
-#[grain(key = u64, name = "Wallet", durable(idempotency_window = 1))]
+#[grain(key = u64, name = "Wallet", durable)]
 #[derive(Default)]
 struct Wallet(u64);
 

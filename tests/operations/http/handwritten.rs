@@ -421,3 +421,49 @@ fn other_sites_need_cors() {
     assert_eq!(preflight.status, 204);
     assert!(preflight.head.contains("delete"), "{preflight:?}");
 }
+
+#[test]
+fn calls_of_a_route_use_the_key_of_its_request() {
+    static AMOUNT: std::sync::atomic::AtomicU32 = std::sync::atomic::AtomicU32::new(1);
+
+    /// Each attempt has other arguments, as it would with a time or a new ID.
+    async fn top_up(system: System, Path(way): Path<String>) -> Result<Json<u64>, Problem> {
+        let account = system.grain::<Account>(way.clone());
+        let changing = AMOUNT.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
+        let balance = match way.as_str() {
+            "twice" => account.deposit(30).await.and(account.deposit(30).await)?,
+            "service" => as_service(account.deposit(30)).await?,
+            "changing" => account.deposit(changing).await?,
+            _ => system.transaction(vec![account.deposit(30)]).await?[0],
+        };
+        Ok(Json(balance))
+    }
+
+    let server = start_with(|api| {
+        let api = api.route("/top-up/{way}", post(top_up));
+        api.authorize(authenticate, |_| true)
+    });
+    for way in ["twice", "service", "changing", "transaction"] {
+        let top_up = |query: &str, headers: &[&str]| {
+            server.post_with(&format!("/top-up/{way}{query}"), headers, json!({}))
+        };
+        let keyed = [ADA, "Idempotency-Key: akt-retry-1"];
+        let first = reply(top_up("", &keyed));
+        assert_eq!(reply(top_up("", &keyed)), first, "{way}");
+        if way == "twice" {
+            assert_eq!(first, "60");
+            problem(&top_up("?other", &keyed), 409, "key-reused");
+        }
+
+        let others = [
+            &[ADA][..],
+            &[ADA],
+            &[ADA, "Idempotency-Key: 2"],
+            &[BOB, keyed[1]],
+        ];
+        let mut replies = Vec::from(others.map(|headers| reply(top_up("", headers))));
+        replies.insert(0, first);
+        replies.dedup();
+        assert_eq!(replies.len(), 5, "{way}");
+    }
+}

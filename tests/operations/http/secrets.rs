@@ -206,7 +206,7 @@ macro_rules! cells {
                 #[handler]
                 pub fn fail_later(&self, ctx: &mut Ctx<Self>) {
                     let other = ctx.grain::<Self>(2);
-                    ctx.send_durable(other.fail());
+                    ctx.send_durable_ignoring_refusal(other.fail());
                 }
 
                 #[on(event)]

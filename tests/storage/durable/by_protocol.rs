@@ -108,7 +108,7 @@ async fn hosts_other_members_and_clients_call_alike() {
     // A durable send, from a grain on the member that does not host the kind.
     let sent = run(&list(&other, "a"), |_, ctx| {
         let ledger = ctx.grain_as::<dyn Ledger>(100);
-        ctx.send_durable(ledger.post(7));
+        ctx.send_durable_ignoring_refusal(ledger.post(7));
     });
     sent.await.unwrap();
     let recipient = client.grain_as::<dyn Ledger>(100);

@@ -29,7 +29,7 @@ impl Member {
     }
 }
 
-#[grain(key = u64, name = "Payer", durable(idempotency_ttl = "240h"))]
+#[grain(key = u64, name = "Payer", durable(idempotency_max_age = "240h"))]
 #[derive(Default)]
 struct Payer(i64);
 

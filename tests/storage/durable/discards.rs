@@ -48,7 +48,7 @@ impl Shelf {
     pub async fn start_work(&self, ctx: &mut Ctx<Self>) -> Result<(), String> {
         let this = ctx.grain::<Self>(1);
         this.put(10).tell().unwrap();
-        ctx.send_durable(this.put(12));
+        ctx.send_durable_ignoring_refusal(this.put(12));
         ctx.timer("timer").after(secs(1), |me| me.put(14));
         ctx.reminder("tick").once(secs(1), |me| me.put(16));
         ctx.pipe(async {}).tell(|me, _| me.put(18));

@@ -27,7 +27,7 @@ pub const SCHEMA_COMMIT: u64 = 1;
 
 pub type Script = Box<dyn FnOnce(&mut List, &mut Ctx<List>) + Send>;
 
-#[grain(key = String, name = "List", durable(idempotency_window = 3), states(Open, Closed), reentrancy = all)]
+#[grain(key = String, name = "List", durable, states(Open, Closed), reentrancy = all)]
 #[derive(Default)]
 pub struct List {
     pub items: Vec<u64>,

@@ -111,7 +111,7 @@ impl Desk {
 
     #[handler]
     pub fn fail_later(&self, ctx: &mut Ctx<Self>) {
-        ctx.send_durable(ctx.grain::<Self>(1).fail("nothing".to_owned()));
+        ctx.send_durable_ignoring_refusal(ctx.grain::<Self>(1).fail("nothing".to_owned()));
     }
 
     #[handler]

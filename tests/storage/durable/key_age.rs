@@ -43,7 +43,7 @@ profile!(Brief, "Brief", idempotency_max_age = "1s");
 profile!(Lasting, "Lasting", idempotency_max_age = "forever");
 // A release of `Profile` without a maximum age. It stores its keys as akt 0.1 did by default.
 profile!(AgelessProfile, "Profile", idempotency_max_age = "forever");
-profile!(Patient, "Patient", idempotency_ttl = "2400h");
+profile!(Patient, "Patient", idempotency_max_age = "2400h");
 
 fn on_day(store: impl Into<StoreSource>, day: u64) -> NodeBuilder {
     let clock = UNIX_EPOCH + Duration::from_hours(24 * day);

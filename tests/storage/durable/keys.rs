@@ -1,7 +1,6 @@
 //! Idempotency keys.
 
 use crate::durable::fixtures::*;
-use akt::persistence::store::LogSync;
 
 #[tokio::test(start_paused = true)]
 async fn retry_after_an_unknown_outcome_takes_effect_once() {
@@ -60,28 +59,6 @@ async fn key_does_not_count_as_new_after_a_failed_lookup() {
     store.inject(Fault::Down);
     // If the handler ran, it would panic before its write could fail.
     assert_eq!(kind(a.push(13).idempotency_key("k").await), Unavailable);
-}
-
-#[tokio::test(start_paused = true)]
-async fn window_keeps_the_latest_keys_across_activations() {
-    let (store, _node, a) = start().await;
-    for key in ["d", "c", "b", "a"] {
-        a.push(1).idempotency_key(key).await.unwrap();
-    }
-    let a = list(&node_at(store.clone(), 0).await, "a");
-    for (key, length) in [("c", 2), ("d", 5), ("a", 4), ("b", 3), ("c", 6)] {
-        assert_eq!(a.push(1).idempotency_key(key).await, Ok(length), "{key}");
-    }
-    pass(320).await;
-    assert_eq!(
-        store
-            .activate(vec![entity("List", "a")], LogSync::Awaited)
-            .await
-            .unwrap()[0]
-            .records
-            .len(),
-        3
-    );
 }
 
 #[tokio::test(start_paused = true)]

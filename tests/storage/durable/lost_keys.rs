@@ -233,7 +233,7 @@ async fn lost_key_of_an_internal_entity_blocks_no_grain() {
     let fail_a_call = async |node: &Node| {
         let send = run(&list(node, "a"), |_, ctx| {
             let this = ctx.this();
-            ctx.send_durable(this.push_and_err(2));
+            ctx.send_durable_ignoring_refusal(this.push_and_err(2));
         });
         send.await.unwrap();
         pass(60).await;

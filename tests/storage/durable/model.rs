@@ -36,7 +36,7 @@ macro_rules! release {
         mod $module {
             use super::*;
 
-            #[grain(key = u64, name = "Shop", durable(idempotency_window = 4, idempotency_ttl = "1h"))]
+            #[grain(key = u64, name = "Shop", durable)]
             #[derive(Default)]
             pub struct Shop {
                 books: Books,

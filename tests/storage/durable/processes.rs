@@ -14,7 +14,7 @@ use crate::durable::fixtures::*;
 const KEYS: u64 = 32;
 const CALLERS: u64 = 8;
 
-#[grain(key = u64, name = "akt-tests.Ids", durable(events = u64, snapshot_every = 20, keep_events = 0, idempotency_window = 100_000))]
+#[grain(key = u64, name = "akt-tests.Ids", durable(events = u64, snapshot_every = 20, keep_events = 0))]
 #[derive(Default)]
 struct Ids(Vec<u64>);
 

@@ -1,10 +1,9 @@
-//! How long idempotency keys last, and what makes two calls the same.
+//! How idempotency keys are looked up, and what makes two calls the same.
 
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, UNIX_EPOCH};
 
 use akt::persistence::StoreSource;
-use akt::persistence::store::{Claim, IndexedStore, LogSync, Write};
 
 use crate::durable::fixtures::*;
 
@@ -56,25 +55,6 @@ mod second {
     }
 }
 
-mod patient {
-    use super::*;
-
-    #[grain(key = String, name = "Till", durable(idempotency_ttl = "24h"))]
-    #[derive(Default)]
-    pub struct Till {
-        total: u64,
-    }
-
-    #[handlers]
-    impl Till {
-        #[handler]
-        pub fn charge(&mut self, amount: u32) -> u64 {
-            self.total += u64::from(amount);
-            self.total
-        }
-    }
-}
-
 async fn start_as<G: akt::grain::GrainSpec>(store: impl Into<StoreSource>, seconds: u64) -> Node {
     let clock = UNIX_EPOCH + secs(seconds);
     let builder = builder(store)
@@ -99,114 +79,6 @@ async fn charge_all(till: &first::TillRef, keys: std::ops::Range<u64>) -> Vec<u6
         .into_iter()
         .map(Result::unwrap)
         .collect()
-}
-
-async fn stored_keys(store: &MemoryStore) -> usize {
-    let id = entity("Till", "a");
-    store.scan(&id, b"k", b"l", usize::MAX).await.unwrap().len()
-}
-
-#[tokio::test(start_paused = true)]
-async fn key_lasts_an_hour_or_while_it_is_among_the_last() {
-    let store = MemoryStore::new();
-    let node = start_as::<first::Till>(store.clone(), 0).await;
-    charge_all(&till(&node), 0..1500).await;
-    node.shutdown().await;
-
-    let node = start_as::<first::Till>(store.clone(), 3590).await;
-    assert_eq!(
-        charge_all(&till(&node), 0..1500).await,
-        Vec::from_iter(1..=1500)
-    );
-    node.shutdown().await;
-
-    let node = start_as::<first::Till>(store, 3610).await;
-    assert_eq!(charge_all(&till(&node), 476..477).await, [477]);
-    assert_eq!(charge_all(&till(&node), 475..476).await, [1501]);
-    node.shutdown().await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn task_of_earlier_deploy_honors_new_key_retention() {
-    let store = MemoryStore::new();
-    let node = start_as::<first::Till>(store.clone(), 0).await;
-    charge_all(&till(&node), 0..1500).await;
-    node.shutdown().await;
-    let node = start_as::<patient::Till>(store.clone(), 60).await;
-    let patient = node.grain::<patient::Till>("a".into());
-    assert_eq!(patient.charge(1).idempotency_key("new").await, Ok(1501));
-    pass(3 * 3600).await;
-    assert_eq!(stored_keys(&store).await, 1501);
-    pass(34 * 3600).await;
-    assert_eq!(stored_keys(&store).await, 1024);
-}
-
-#[tokio::test(start_paused = true)]
-async fn expired_keys_are_deleted_without_an_activation() {
-    let store = MemoryStore::new();
-    let node = start_as::<first::Till>(store.clone(), 0).await;
-    charge_all(&till(&node), 0..1500).await;
-    node.shutdown().await;
-    let node = start_as::<first::Till>(store.clone(), 3500).await;
-    pass(60).await;
-    assert_eq!(stored_keys(&store).await, 1500);
-    pass(2000).await;
-    assert_eq!(stored_keys(&store).await, 1024);
-    assert_eq!(node.grains().count(), 0);
-    assert_eq!(
-        store
-            .claim(Claim::new("akt.expiry", 0, 0, 1))
-            .await
-            .unwrap()
-            .next,
-        None
-    );
-    assert_eq!(
-        charge_all(&till(&node), 476..1500).await,
-        Vec::from_iter(477..=1500)
-    );
-}
-
-#[tokio::test(start_paused = true)]
-async fn keys_are_counted_again_after_a_write_without_a_summary() {
-    let store = MemoryStore::new();
-    let mut first_summary = None;
-    for round in 0..3 {
-        // Some releases of akt 0.1 have added keys without updating the summary.
-        if round == 2 {
-            let id = entity("List", "a");
-            let row = store
-                .activate(vec![id.clone()], LogSync::Awaited)
-                .await
-                .unwrap()
-                .remove(0);
-            let mut write = Write::new(id, row.epoch, row.sequence);
-            write.last_event = row.last_event;
-            write.summary = first_summary.take();
-            store.commit(vec![write]).await.unwrap();
-        }
-        let node = node_at(store.clone(), 0).await;
-        for key in [2 * round, 2 * round + 1] {
-            let reply = list(&node, "a")
-                .push(1)
-                .idempotency_key(key.to_string())
-                .await;
-            assert_eq!(reply, Ok(key as u64 + 1));
-        }
-        node.shutdown().await;
-        if round == 0 {
-            let loaded = store
-                .load(vec![entity("List", "a")])
-                .await
-                .unwrap()
-                .remove(0);
-            first_summary = loaded.unwrap().summary;
-            assert!(first_summary.is_some());
-        }
-    }
-    let a = list(&node_at(store, 0).await, "a");
-    assert_eq!(a.push(1).idempotency_key("3").await, Ok(4));
-    assert_eq!(a.push(1).idempotency_key("2").await, Ok(7));
 }
 
 #[tokio::test(start_paused = true)]

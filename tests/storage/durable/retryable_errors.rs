@@ -71,7 +71,7 @@ impl Till {
 
     #[handler]
     pub fn pay_by_reply(&mut self, amount: u64, reply: Reply<(), TillError>, ctx: &mut Ctx<Self>) {
-        ctx.send_durable(ctx.grain::<Self>(9).pay(amount));
+        ctx.send_durable_ignoring_refusal(ctx.grain::<Self>(9).pay(amount));
         reply.send(self.pay(amount, ctx));
     }
 

@@ -95,8 +95,8 @@ async fn stashed_sends_survive_their_activation() {
     let store = MemoryStore::new();
     let (node, shop) = start_shop(&store).await;
     send(&node, &shop, |shop, ctx| {
-        ctx.send_durable(shop.order(1));
-        ctx.send_durable(shop.order(2));
+        ctx.send_durable_ignoring_refusal(shop.order(1));
+        ctx.send_durable_ignoring_refusal(shop.order(2));
         ctx.send_durable(shop.order_next_too(3));
     })
     .await;
@@ -114,7 +114,7 @@ async fn stashed_sends_do_not_hide_later_ones() {
     let logs = Warnings::capture();
     let (node, shop) = start_shop(&MemoryStore::new()).await;
     send(&node, &shop, |shop, ctx| {
-        (1..600).for_each(|item| ctx.send_durable(shop.order(item)));
+        (1..600).for_each(|item| ctx.send_durable_ignoring_refusal(shop.order(item)));
         ctx.send_durable(shop.open());
     })
     .await;
@@ -128,7 +128,10 @@ async fn stashed_sends_do_not_hide_later_ones() {
 #[tokio::test(start_paused = true)]
 async fn stashed_sends_return_after_a_rollback() {
     let (node, shop) = start_shop(&MemoryStore::new()).await;
-    send(&node, &shop, |shop, ctx| ctx.send_durable(shop.order(1))).await;
+    send(&node, &shop, |shop, ctx| {
+        ctx.send_durable_ignoring_refusal(shop.order(1))
+    })
+    .await;
     shop.crash().await.unwrap_err();
     shop.open().await.unwrap();
     pass(1).await;

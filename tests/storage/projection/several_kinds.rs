@@ -250,3 +250,25 @@ async fn names_cannot_collide_with_parts() {
         assert!(is_invalid, "{error}");
     }
 }
+
+#[tokio::test]
+async fn parts_that_read_one_kind_have_their_own_keys() {
+    let (_folder, url) = sqlite();
+    let keys = std::sync::Arc::new(std::sync::Mutex::new(Vec::new()));
+    let note = || {
+        let keys = keys.clone();
+        move |event: Event<u64, Option<Label>>, _: ActorSystem| {
+            keys.lock().unwrap().push(event.idempotency_key());
+            std::future::ready(Ok(()))
+        }
+    };
+    let projection = Projection::new("p", labels(), note())
+        .and("b", labels(), note())
+        .and("c", labels(), note());
+    let node = builder(&*url).projection(projection).start().await.unwrap();
+    label(&node, 1, "a").await;
+    caught_up(&node.projection("p")).await;
+
+    let keys = std::collections::BTreeSet::from_iter(keys.lock().unwrap().clone());
+    assert_eq!(keys.len(), 3, "{keys:?}");
+}

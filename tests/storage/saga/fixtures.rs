@@ -30,7 +30,7 @@ pub enum Change {
 type Outcome<T> = Result<T, String>;
 
 /// The window of one key shows that sagas do not depend on it.
-#[grain(key = u64, name = "Account", durable(events = Change, snapshot_every = 3, idempotency_window = 1))]
+#[grain(key = u64, name = "Account", durable(events = Change, snapshot_every = 3))]
 #[derive(Default)]
 pub struct Account {
     balance: u64,
@@ -129,7 +129,7 @@ impl Account {
 
     #[handler]
     pub fn approve(&self, id: String, ctx: &mut Ctx<Self>) {
-        ctx.send_durable(ctx.saga::<Script>(id).signal(Approval(self.balance)));
+        ctx.send_durable_ignoring_refusal(ctx.saga::<Script>(id).signal(Approval(self.balance)));
     }
 
     #[on(event)]

@@ -45,10 +45,10 @@ impl Voter {
     pub fn vote(&self, id: String, votes: Vec<u64>, go: Option<u64>, ctx: &mut Ctx<Self>) {
         let poll = ctx.saga::<Poll>(id);
         for vote in votes {
-            ctx.send_durable(poll.signal(Approval(vote)));
+            ctx.send_durable_ignoring_refusal(poll.signal(Approval(vote)));
         }
         if let Some(count) = go {
-            ctx.send_durable(poll.signal(Go(count)));
+            ctx.send_durable_ignoring_refusal(poll.signal(Go(count)));
         }
     }
 

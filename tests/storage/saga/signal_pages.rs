@@ -64,12 +64,14 @@ impl Uploader {
     #[handler]
     pub fn send_part(&self, number: u64, ctx: &mut Ctx<Self>) {
         let data = "x".repeat(BYTES);
-        ctx.send_durable(ctx.saga::<Upload>("a").signal(Part { number, data }));
+        ctx.send_durable_ignoring_refusal(ctx.saga::<Upload>("a").signal(Part { number, data }));
     }
 
     #[handler]
     pub fn send_manifest(&self, ctx: &mut Ctx<Self>) {
-        ctx.send_durable(ctx.saga::<Upload>("a").signal(Manifest("x".repeat(BYTES))));
+        ctx.send_durable_ignoring_refusal(
+            ctx.saga::<Upload>("a").signal(Manifest("x".repeat(BYTES))),
+        );
     }
 }
 

@@ -403,23 +403,29 @@ fn gating(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
         .iter()
         .filter(|handler| !handler.method.is_mutable())
         .map(|handler| arm(handler, quote!(true)));
-    let writers: Vec<_> = handlers
-        .iter()
-        .filter(|handler| {
-            !handler.method.is_mutable() && handler.method.mutable_context().is_some()
-        })
-        .map(|handler| arm(handler, quote!(true)))
-        .collect();
-    let writers = (!writers.is_empty()).then(|| {
-        quote! {
-            #[inline]
-            fn takes_mutable_context(&self) -> ::core::primitive::bool {
-                match self { #(#writers)* _ => false }
+    let predicate = |name: TokenStream, holds: fn(&Handler) -> bool| {
+        let chosen = handlers.iter().filter(|handler| holds(handler));
+        let arms: Vec<_> = chosen.map(|handler| arm(handler, quote!(true))).collect();
+        (!arms.is_empty()).then(|| {
+            quote! {
+                #[inline]
+                fn #name(&self) -> ::core::primitive::bool {
+                    match self { #(#arms)* _ => false }
+                }
             }
-        }
-    });
+        })
+    };
+    let predicates = [
+        predicate(quote!(takes_mutable_context), |it| {
+            !it.method.is_mutable() && it.method.mutable_context().is_some()
+        }),
+        predicate(quote!(is_idempotent), |it| it.wire.idempotent.is_some()),
+        predicate(quote!(replies_with_stream), |it| {
+            crate::validate::http::streamed(it).is_some()
+        }),
+    ];
     quote! {
-        #writers
+        #(#predicates)*
         #[inline]
         fn defer(self, __target: &#akt::ActorRef<Self>) -> ::core::result::Result<#akt::DeferredSend, Self> {
             use #akt::NotGated as _;

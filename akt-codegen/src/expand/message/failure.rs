@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 
-use crate::model::message::{Message, RETRYABLE, Shape, is_failure};
+use crate::model::message::{Message, RETRYABLE, Shape, Variant, is_failure};
 
 pub(super) fn items(model: &Message) -> Option<TokenStream> {
     let Shape::Enum(variants) = &model.shape else {
@@ -38,13 +38,39 @@ pub(super) fn items(model: &Message) -> Option<TokenStream> {
     })
 }
 
-/// Generates the statement of `put` that keeps such a variant from HTTP clients, wherever it is in a response.
+/// Generates the statement of `describe` that lets an enclosing error find such a variant.
+pub(super) fn described(model: &Message) -> Option<TokenStream> {
+    items(model).map(|_| quote!(__schema.note_failure();))
+}
+
+/// Generates the statement of `put` that reports a variant with a status, wherever it is in a value. That keeps a
+/// failure from HTTP clients, and makes a refusal final although it contains a cause.
 pub(super) fn marked(model: &Message) -> Option<TokenStream> {
+    let Shape::Enum(variants) = &model.shape else {
+        return None;
+    };
     let akt = &model.akt;
-    items(model)?;
-    Some(quote! {
-        if <Self as #akt::Schema>::failure(self).is_some() {
-            __out.mark_cause();
-        }
-    })
+    let decides = |variant: &&Variant| {
+        is_failure(variant.status) || (variant.status.is_some() && !variant.fields.is_empty())
+    };
+    let arms = variants.iter().filter(decides).map(|variant| {
+        let conditions = &variant.conditions;
+        let ident = &variant.ident;
+        quote!(#conditions Self::#ident { .. } => __out.mark_status(<Self as #akt::Schema>::failure(self)),)
+    });
+    let arms: Vec<TokenStream> = arms.collect();
+    (!arms.is_empty()).then(|| quote!(match self { #(#arms)* _ => {} }))
+}
+
+/// Implements `NeverRefuses` for an enum whose variants all have the status 500 or 503.
+pub(super) fn never_refuses(model: &Message) -> Option<TokenStream> {
+    let Shape::Enum(variants) = &model.shape else {
+        return None;
+    };
+    let Message { akt, ident, .. } = model;
+    let conditions = &model.forwarded.conditions;
+    let (declared, used, clause) = model.generics.split_for_impl();
+    let only_fails = !variants.is_empty() && variants.iter().all(|it| is_failure(it.status));
+    only_fails
+        .then(|| quote!(#conditions impl #declared #akt::NeverRefuses for #ident #used #clause {}))
 }

@@ -317,12 +317,16 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
     });
     let check = checks::described(model);
     let failure = failure::items(model);
+    let noted_failure = failure::described(model);
+    let never_refuses = failure::never_refuses(model);
     let schema = quote! {
+        #never_refuses
         #head impl #declared #akt::Schema for #ident #used #clause {
             #version
             #failure
             fn describe(__schema: &mut #akt::SchemaWriter) {
                 #described
+                #noted_failure
                 #check
             }
             #named

@@ -8,7 +8,7 @@ pub struct Options;
 pub struct Assigned;
 #[actor(name = "Both", durable(events = u8, changes))]
 pub struct Both;
-#[actor(name = "Dropped", durable(snapshot_version = 2, idempotency_ttl = "soon", drop_fields("sum")))]
+#[actor(name = "Dropped", durable(snapshot_version = 2, drop_fields("sum")))]
 pub struct Dropped { #[rename_from = "sum"] balance: u64 }
 #[actor(name = "Ageless", durable(idempotency_max_age = "never"))]
 pub struct Ageless;

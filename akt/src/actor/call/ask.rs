@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use crate::actor::call::ask_log::Fate;
 use crate::actor::call::ask_state::{AskState, TimeLimit};
 use crate::actor::call::deadline::Deadline;
 use crate::actor::call::message_context::is_set;
@@ -294,6 +295,19 @@ impl<T, E> Ask<T, E> {
 
     #[inline(never)]
     fn poll_extras(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
+        // The extras are dropped with the outcome.
+        let logged = self.state.take_logged();
+        let polled = self.poll_sent(cx);
+        match (logged, &polled) {
+            (Some(logged), Poll::Ready(outcome)) => logged.end(Fate::of(outcome)),
+            (Some(logged), Poll::Pending) => self.state.keep_logged(logged),
+            (None, _) => {}
+        }
+        polled
+    }
+
+    #[inline]
+    fn poll_sent(&mut self, cx: &mut Context<'_>) -> Poll<Result<T, AskError<E>>> {
         if let Poll::Ready(Err(fault)) = self.state.poll_sending(cx) {
             return Poll::Ready(Err(fault.widen()));
         }

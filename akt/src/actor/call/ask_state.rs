@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use crate::actor::call::ask_log::{AskLog, Effect, LoggedAsk};
 use crate::actor::call::caller_scope::keep_caller;
 use crate::actor::call::deadline::Deadline;
 use crate::actor::call::deferred_send::DeferredSend;
@@ -23,6 +24,10 @@ use crate::actor::traits::Protocol;
 use crate::base::limits::REMOTE_ASK_TIMEOUT;
 use crate::base::time::{self, Instant};
 use crate::dispatch::{self, InlineTicket, NextActor};
+
+/// The tell waits for the handler's commit, and the handler would wait for the ask.
+const OVERTAKES_TELL: &str = "the ask would overtake a message that this durable handler has sent to the same \
+    actor; await that call instead of telling it, or ask with `ctx.request`";
 
 /// What limits an ask, besides the deadline of its context.
 #[derive(Clone, Copy)]
@@ -96,8 +101,14 @@ impl AskState {
         {
             self.set_budget(own_deadline);
         }
+        if cfg!(any(feature = "cluster", feature = "persistence"))
+            && inside
+            && let Some(log) = current::ask_log()
+        {
+            self.log(log, target, &message);
+        }
         if cfg!(feature = "persistence") && inside && is_gated() {
-            self.gate(DeferredSend::new(target, message), reentrant);
+            self.gate(DeferredSend::new(target, message), target.uid(), reentrant);
             return;
         }
         let before = (inside && message.is_immediate())
@@ -115,6 +126,39 @@ impl AskState {
             self.runs_next = scheduled.is_some_and(|actor| target.is_taken_by(actor));
             self.made_inside(target, reentrant);
         }
+    }
+
+    /// Notes the ask in the running handler's log, unless it is safe to repeat whatever its outcome.
+    #[cold]
+    fn log<P: Protocol>(&mut self, log: Arc<AskLog>, target: &ActorRef<P>, message: &P) {
+        let effect = if message.only_reads() {
+            Effect::OnlyIfUnfinished
+        } else {
+            Effect::Always
+        };
+        // A read of a durable grain waits for its store, which has no effect.
+        let is_pure = effect == Effect::OnlyIfUnfinished
+            && (message.is_immediate() || target.has_admission_control());
+        if is_pure || message.is_idempotent() || target.has_key() {
+            return;
+        }
+        let mut logged = LoggedAsk::new(log, message.method(), effect);
+        // The ask of a durable step is not sent until it is polled.
+        if !is_gated() {
+            logged.begin();
+        }
+        self.extras().logged = Some(logged);
+    }
+
+    /// Takes the ask's entry in a log for the duration of a poll, which may send the ask.
+    pub(super) fn take_logged(&mut self) -> Option<LoggedAsk> {
+        let mut logged = self.extras.as_mut()?.logged.take()?;
+        logged.begin();
+        Some(logged)
+    }
+
+    pub(super) fn keep_logged(&mut self, logged: LoggedAsk) {
+        self.extras().logged = Some(logged);
     }
 
     #[inline]
@@ -160,6 +204,7 @@ impl AskState {
                 limit: None,
                 budget: None,
                 slot: None,
+                logged: None,
             })
         })
     }
@@ -204,10 +249,19 @@ impl AskState {
     /// Defers an ask from a durable step until it is polled and the earlier steps are committed. If
     /// the handler pipes it, it is not polled until the running step is committed too.
     #[cold]
-    fn gate(&mut self, send: DeferredSend, reentrant: bool) {
+    fn gate(&mut self, send: DeferredSend, target: u64, reentrant: bool) {
         self.inherit_context();
+        let mut delivery = deliver_after(Ticket::previous(), send);
+        if let Some(step) = Ticket::current().filter(|step| step.gate.has_told(target)) {
+            delivery = Box::pin(async move {
+                if step.running().is_some_and(|it| it.step == step.step) {
+                    return Err(AskFault::Refused(OVERTAKES_TELL.into()));
+                }
+                delivery.await
+            });
+        }
         let extras = self.extras();
-        extras.sending = Sending::Gated(deliver_after(Ticket::previous(), send));
+        extras.sending = Sending::Gated(delivery);
         extras.reentrant = reentrant;
     }
 
@@ -268,11 +322,15 @@ impl AskState {
             sending,
             slot,
             budget,
+            logged,
             ..
         }) = self.extras.as_deref_mut()
         else {
             return Poll::Ready(Ok(()));
         };
+        if let Some(logged) = logged {
+            logged.begin();
+        }
         let was_gated = matches!(sending, Sending::Gated(_));
         if let Sending::Waiting(waiting) | Sending::Gated(waiting) = sending {
             let sent = TimeBudget::scope(*budget, || waiting.as_mut().poll(cx));
@@ -306,6 +364,7 @@ pub(super) struct AskExtras {
     budget: Option<TimeBudget>,
     /// Replaces `AskState::target` for an actor that can be reactivated.
     slot: Option<Arc<dyn Activations>>,
+    logged: Option<LoggedAsk>,
 }
 
 enum Sending {

@@ -52,6 +52,9 @@ pub struct MessageContext {
     expiry: Option<Instant>,
     /// The origin of this message, if it is set. It does not propagate.
     origin: Option<Origin>,
+    /// Applies to the calls of an HTTP route itself, and not to those of their handlers.
+    #[cfg(feature = "http")]
+    request_keys: Option<Arc<super::request_keys::RequestKeys>>,
 }
 
 impl Default for MessageContext {
@@ -326,6 +329,8 @@ impl MessageContext {
             inner,
             expiry: None,
             origin: None,
+            #[cfg(feature = "http")]
+            request_keys: None,
         }
     }
 
@@ -444,6 +449,10 @@ impl MessageContext {
         if self.origin.is_none() {
             self.origin = named_origin();
         }
+        #[cfg(feature = "http")]
+        if self.request_keys.is_none() {
+            self.request_keys = request_keys();
+        }
         let _entered = Scope::enter(Some(self));
         run()
     }
@@ -456,6 +465,30 @@ pub(crate) fn named_origin() -> Option<Origin> {
     }
     let named = CONTEXT.try_with(|current| current.borrow().as_ref()?.origin.clone());
     named.ok().flatten()
+}
+
+/// Returns the keys of the HTTP request whose route runs on this thread.
+#[cfg(feature = "http")]
+#[inline]
+pub(crate) fn request_keys() -> Option<Arc<super::request_keys::RequestKeys>> {
+    if FLAGS.get() & HAS_CONTEXT == 0 {
+        return None;
+    }
+    let keys = CONTEXT.try_with(|current| current.borrow().as_ref()?.request_keys.clone());
+    keys.ok().flatten()
+}
+
+#[cfg(feature = "http")]
+impl MessageContext {
+    pub(crate) fn with_request_keys(
+        self,
+        request_keys: Option<Arc<super::request_keys::RequestKeys>>,
+    ) -> Self {
+        Self {
+            request_keys,
+            ..self
+        }
+    }
 }
 
 impl fmt::Debug for MessageContext {

@@ -1,6 +1,7 @@
 //! The caller's side of a message: asks, tells, timeouts and context propagation.
 
 pub(super) mod ask;
+pub(crate) mod ask_log;
 mod ask_state;
 pub(crate) mod caller;
 pub(crate) mod caller_scope;
@@ -11,6 +12,8 @@ pub(crate) mod kind;
 pub(crate) mod message_context;
 pub(crate) mod origin;
 pub(crate) mod reading;
+#[cfg(feature = "http")]
+pub(crate) mod request_keys;
 pub(crate) mod requester;
 pub(crate) mod time_budget;
 pub(crate) mod timeouts;

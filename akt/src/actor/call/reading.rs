@@ -88,5 +88,5 @@ pub(crate) fn inherit<'a, T: 'a>(
 
 /// Returns `true` unless a read may send `message`. A special message is akt's own, or wraps one that was checked.
 pub(crate) fn may_write<P: Protocol>(message: &P) -> bool {
-    !message.is_special() && (!message.is_read_only() || message.takes_mutable_context())
+    !message.is_special() && !message.only_reads()
 }

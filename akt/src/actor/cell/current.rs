@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use crate::actor::path::ActorPath;
 
 pub(crate) use super::raw::current::{
-    Poller, actor, answering, is_abandoned, is_inside, outside, poller, uid,
+    Poller, actor, answering, ask_log, is_abandoned, is_grain, is_inside, outside, poller, uid,
 };
 
 thread_local! {

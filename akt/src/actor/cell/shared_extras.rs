@@ -4,13 +4,14 @@
 //! on the message path.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use once_cell::race::OnceBox;
 
 use super::{Base, Observation, SystemMessage};
+use crate::actor::call::ask_log::AskLog;
 use crate::actor::cell::WeakPlace;
 use crate::actor::cell::deadlock::Waits;
 use crate::actor::cell::services::{Owner, Tally};
@@ -101,6 +102,8 @@ struct Colder {
     weak: OnceBox<Arc<WeakPlace>>,
     /// Handler timings, if enabled.
     clocked: OnceBox<Clocked>,
+    /// It lasts until the handlers that may fail have replied.
+    ask_log: OnceBox<Mutex<Weak<AskLog>>>,
     owner: std::sync::OnceLock<Arc<dyn Owner>>,
     #[cfg(feature = "cluster")]
     grant: std::sync::OnceLock<Arc<crate::actor::grant::Grant>>,
@@ -140,6 +143,19 @@ impl Base {
     /// The path that the actor was named by.
     pub(crate) fn named(&self) -> Option<&ActorPath> {
         self.shared_extras.get()?.named.as_ref()
+    }
+
+    #[inline]
+    pub(crate) fn ask_log(&self) -> Option<Arc<AskLog>> {
+        self.colder_if_any()?.ask_log.get()?.lock().upgrade()
+    }
+
+    /// Notes the actor's asks in the returned log, until each handler has dropped it.
+    pub(crate) fn begin_ask_log(&self) -> Arc<AskLog> {
+        let mut shared = self.colder().ask_log.get_or_init(Box::default).lock();
+        let log = shared.upgrade().unwrap_or_default();
+        *shared = Arc::downgrade(&log);
+        log
     }
 
     /// Returns the directory entry of a grain.

@@ -1,28 +1,44 @@
 //! Turns a handler's [failure](Failure) into [`AskError::Unavailable`] or [`AskError::Internal`].
 //!
 //! Every result passes through the call's reply, however the handler replies. So the reply of a handler
-//! whose error type has such a variant is wrapped, even for a tell. Other handlers pay nothing.
+//! whose error type can hold a failure is wrapped, even for a tell.
+//!
+//! A failure is *declared* if the error itself is a variant with the status 500 or 503. Any other is found inside
+//! the error, and only for a grain or a durable actor, whose calls may be retried. Since its author has not asked
+//! for a retry, there is none if the handler's [log](HandlerAsks) has a call that would take effect again. Not even
+//! a declared failure is retried after an ask whose outcome is unknown.
 
 use std::convert::Infallible;
 
+use crate::actor::call::ask_log::HandlerAsks;
+use crate::actor::call::message_context::is_gated;
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::{Handover, Outcome, Reply, ReplyPort};
 use crate::actor::step::error_watch::report_error;
 use crate::actor::step::ticket::Ticket;
 use crate::actor::traits::Protocol;
-use crate::wire::{Failure, Schema};
+use crate::wire::{Failure, Wire, failure_inside, has_failure};
 
-/// The reply of a handler that can fail.
+/// The reply of a handler whose error is a wire type.
 pub trait FailingReply {
+    /// Returns `true` if the error can be a failure. `is_retried` tells whether the actor is a grain or durable.
+    fn may_fail(&self, is_retried: fn() -> bool) -> bool;
+
     /// Converts a failure that is sent through this reply.
     fn watch(&mut self, method: &'static str);
+}
+
+#[inline]
+fn is_retried() -> bool {
+    cfg!(any(feature = "cluster", feature = "persistence")) && (is_gated() || current::is_grain())
 }
 
 /// Precedes the handler of `message`.
 #[inline]
 pub fn watch_failure<P: Protocol>(message: &mut P) {
-    if message.failing_reply().is_some() {
+    let reply = message.failing_reply();
+    if reply.is_some_and(|reply| reply.may_fail(is_retried)) {
         let method = message.method();
         if let Some(reply) = message.failing_reply() {
             reply.watch(method);
@@ -30,23 +46,55 @@ pub fn watch_failure<P: Protocol>(message: &mut P) {
     }
 }
 
-impl<T: Send + 'static, E: Schema> FailingReply for Reply<T, E> {
+impl<T: Send + 'static, E: Wire> FailingReply for Reply<T, E> {
+    #[inline]
+    fn may_fail(&self, is_retried: fn() -> bool) -> bool {
+        E::DECLARES_FAILURE || (is_retried() && has_failure::<E>())
+    }
+
     fn watch(&mut self, method: &'static str) {
-        wrap(self, method, |outcome| match outcome {
-            Err(AskError::Handler(error)) => E::failure(error),
+        wrap(self, method, |outcome, log| match outcome {
+            Err(AskError::Handler(error)) => find(error, log),
             _ => None,
         });
     }
 }
 
 /// The macro takes a handler that returns an alias of `Result` for an infallible one.
-impl<T: Send + 'static, E: Schema> FailingReply for Reply<Result<T, E>, Infallible> {
+impl<T: Send + 'static, E: Wire> FailingReply for Reply<Result<T, E>, Infallible> {
+    #[inline]
+    fn may_fail(&self, is_retried: fn() -> bool) -> bool {
+        E::DECLARES_FAILURE || (is_retried() && has_failure::<E>())
+    }
+
     fn watch(&mut self, method: &'static str) {
-        wrap(self, method, |outcome| match outcome {
-            Ok(Err(error)) => E::failure(error),
+        wrap(self, method, |outcome, log| match outcome {
+            Ok(Err(error)) => find(error, log),
             _ => None,
         });
     }
+}
+
+struct Found {
+    failure: Failure,
+    /// The method of an ask that makes a retry unsafe.
+    unsafe_ask: Option<&'static str>,
+}
+
+/// Without a `log`, only a declared failure counts.
+fn find<E: Wire>(error: &E, log: Option<&HandlerAsks>) -> Option<Found> {
+    let inside = log.and_then(|_| failure_inside(error));
+    let (failure, unsafe_ask) = match error.declared_failure() {
+        Some(mut failure) => {
+            failure.is_retryable |= inside.is_some_and(|it| it.is_retryable);
+            (failure, log.and_then(HandlerAsks::unknown))
+        }
+        None => (inside?, log?.effective()),
+    };
+    Some(Found {
+        failure,
+        unsafe_ask,
+    })
 }
 
 /// Detects whether a reply can hold a failure. If an inherent method applies, rustc prefers it to the
@@ -54,21 +102,23 @@ impl<T: Send + 'static, E: Schema> FailingReply for Reply<Result<T, E>, Infallib
 #[derive(Debug)]
 pub struct FailureProbe<'a, T, E>(pub &'a mut Reply<T, E>);
 
-impl<'a, T: Send + 'static, E: Schema> FailureProbe<'a, T, E> {
-    /// Returns the reply, if its error type has a variant with the status 500 or 503.
+impl<'a, T: Send + 'static, E: Wire> FailureProbe<'a, T, E> {
+    /// Returns the reply.
     #[inline]
     #[must_use]
+    #[allow(clippy::unnecessary_wraps, reason = "the fallback has the same form")]
     pub fn failing(self) -> Option<&'a mut dyn FailingReply> {
-        if E::MAY_FAIL { Some(self.0) } else { None }
+        Some(self.0)
     }
 }
 
-impl<'a, T: Send + 'static, E: Schema> FailureProbe<'a, Result<T, E>, Infallible> {
-    /// Returns the reply, if the error type in its alias has such a variant.
+impl<'a, T: Send + 'static, E: Wire> FailureProbe<'a, Result<T, E>, Infallible> {
+    /// Returns the reply, whose value is an alias of `Result`.
     #[inline]
     #[must_use]
+    #[allow(clippy::unnecessary_wraps, reason = "the fallback has the same form")]
     pub fn failing(self) -> Option<&'a mut dyn FailingReply> {
-        if E::MAY_FAIL { Some(self.0) } else { None }
+        Some(self.0)
     }
 }
 
@@ -83,13 +133,14 @@ pub trait NeverFails<'a>: Sized {
 
 impl<'a, T, E> NeverFails<'a> for FailureProbe<'a, T, E> {}
 
-type FindFailure<T, E> = fn(&Outcome<T, E>) -> Option<Failure>;
+type FindFailure<T, E> = fn(&Outcome<T, E>, Option<&HandlerAsks>) -> Option<Found>;
 
 struct FailureWatch<T, E> {
     reply: Reply<T, E>,
     find: FindFailure<T, E>,
     method: &'static str,
     ticket: Option<Ticket>,
+    asks: Option<HandlerAsks>,
 }
 
 fn wrap<T: Send + 'static, E: Send + 'static>(
@@ -102,10 +153,37 @@ fn wrap<T: Send + 'static, E: Send + 'static>(
         find,
         method,
         ticket: Ticket::current(),
+        asks: begin_ask_log(),
     }));
 }
 
-#[cold]
+fn begin_ask_log() -> Option<HandlerAsks> {
+    if !is_retried() {
+        return None;
+    }
+    Some(HandlerAsks::begin(current::actor()?.base().begin_ask_log()))
+}
+
+impl Found {
+    #[cold]
+    fn into_fault(self, method: &str) -> AskFault {
+        let Some(ask) = self.unsafe_ask else {
+            log(method, &self.failure);
+            return self.failure.into();
+        };
+        let failure = Failure {
+            is_retryable: false,
+            text: format!(
+                "{}; it is not retried, because its ask `{ask}` may have taken effect; give that ask an \
+                 idempotency key, or mark its handler `idempotent`",
+                self.failure.text
+            ),
+        };
+        log(method, &failure);
+        AskFault::ReplyNotSent(failure.text.into())
+    }
+}
+
 fn log(method: &str, failure: &Failure) {
     let path = current::actor().map(|actor| tracing::field::debug(actor.base().log_path()));
     let error = failure.text.as_str();
@@ -128,18 +206,17 @@ fn log(method: &str, failure: &Failure) {
 
 impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for FailureWatch<T, E> {
     fn complete(self: Box<Self>, outcome: Outcome<T, E>) {
-        let fault = match ((self.find)(&outcome), outcome) {
-            (Some(failure), _) => {
-                log(self.method, &failure);
-                AskFault::from(failure)
-            }
+        let fault = match ((self.find)(&outcome, self.asks.as_ref()), outcome) {
+            (Some(found), _) => found.into_fault(self.method),
             // The actor to which the handler has forwarded the ask has logged it.
             (None, Err(AskError::Unavailable(why))) => AskFault::Unavailable(why),
             (None, outcome) => return self.reply.complete(outcome),
         };
         let exempt = self.ticket.as_ref().map(report_error);
         // The step has ended, so nothing undoes its changes, and a retry would repeat them.
-        if let (Some(None), AskFault::Unavailable(why)) = (&exempt, &fault) {
+        if let (Some(None), AskFault::Unavailable(why) | AskFault::Internal(why)) =
+            (&exempt, &fault)
+        {
             return self
                 .reply
                 .complete(Err(AskError::ReplyNotSent(why.clone())));

@@ -431,6 +431,10 @@ where
         self.actor.is_of_unknown_kind()
     }
 
+    fn keeps_order(&self) -> bool {
+        self.actor.keeps_order()
+    }
+
     fn durable_kind(&self) -> Option<&'static str> {
         self.actor.durable_kind()
     }

@@ -489,6 +489,16 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
+    /// See [`RefTarget::has_key`].
+    pub(crate) fn has_key(&self) -> bool {
+        matches!(&self.target, Target::Port(port) if port.has_key())
+    }
+
+    /// See [`RefTarget::keeps_order`].
+    pub(crate) fn keeps_order(&self) -> bool {
+        !matches!(&self.target, Target::Port(port) if !port.keeps_order())
+    }
+
     /// Returns the name of the target's kind if it is a durable grain.
     pub(crate) fn durable_kind(&self) -> Option<&'static str> {
         match &self.target {

@@ -164,6 +164,18 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         self.durable_kind().is_some()
     }
 
+    /// Returns `true` if the target gives each call an idempotency key.
+    #[doc(hidden)]
+    fn has_key(&self) -> bool {
+        false
+    }
+
+    /// Returns `false` if the target spreads its messages over several actors.
+    #[doc(hidden)]
+    fn keeps_order(&self) -> bool {
+        true
+    }
+
     /// Returns the operations of a grain or a cluster-wide name.
     #[doc(hidden)]
     fn relocatable(&self) -> Option<Arc<dyn Relocatable>> {

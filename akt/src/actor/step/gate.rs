@@ -97,6 +97,9 @@ pub(crate) trait OutputGate: Any + Send + Sync {
     /// also aborts the transaction.
     fn check_wait(&self) -> Result<(), AskFault>;
 
+    /// Returns `true` if the running step holds a message for the actor with this identity.
+    fn has_told(&self, actor: u64) -> bool;
+
     /// Holds `output` until the outcome of `step` is known. It fails if the step is `undone`.
     fn hold(&self, step: StepNumber, undone: &UndoFlag, output: Output);
 
@@ -164,6 +167,8 @@ pub(crate) enum Fact {
     /// The handler has returned `Err`. If that discards the step, only the outputs that are held without
     /// its flag are sent.
     HandlerError,
+    /// The step holds a message for the actor with this identity.
+    Told(u64),
     /// A stored call waits for a behavior state, so later ones can overtake it.
     DeferredStoredCall,
     /// The handler of a stored call stashes a message that cannot be serialized.

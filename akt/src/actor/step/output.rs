@@ -94,6 +94,9 @@ impl Ticket {
             message,
         })?;
         let context = self.context_for(&|| target.path());
+        if target.keeps_order() {
+            self.gate.note(super::Fact::Told(target.uid()));
+        }
         send.hold(self, method, when_full, context);
         Ok(())
     }

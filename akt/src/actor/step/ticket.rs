@@ -115,6 +115,10 @@ impl Ticket {
 /// have been committed.
 pub(crate) fn uncertain<E>(fault: AskError<E>) -> AskError<E> {
     match fault {
+        // This is a verdict on the call, and not the failure of a write.
+        AskError::Store(error) if error.kind() == StoreErrorKind::KeyReused => {
+            AskError::Store(error)
+        }
         AskError::Store(error) => AskError::Store(error.with_kind(StoreErrorKind::OutcomeUnknown)),
         fault => fault,
     }

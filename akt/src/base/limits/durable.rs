@@ -27,17 +27,17 @@ pub(crate) const DURABLE_NAME_BYTES: usize = 256;
 /// Default number of events between snapshots.
 pub(crate) const SNAPSHOT_EVERY: u64 = 100;
 
-/// Default number of idempotency keys that an entity remembers.
-pub(crate) const IDEMPOTENCY_WINDOW: u64 = 1024;
-
-/// Default time for which an entity remembers an idempotency key outside its window.
-pub(crate) const IDEMPOTENCY_TTL: Duration = Duration::from_hours(1);
-
-/// Default age at which an idempotency key is deleted, even if it is in the window.
+/// Default age at which an idempotency key is deleted.
 pub(crate) const IDEMPOTENCY_MAX_AGE: Duration = Duration::from_hours(30 * 24);
 
-/// How long keys stay in the store after they have left a window that has no time limit.
-pub(crate) const IDEMPOTENCY_SWEEP_DELAY: Duration = Duration::from_mins(5);
+/// The age up to which the schema check requires a key's stored reply to be readable.
+pub(crate) const CHECKED_REPLY_AGE: Duration = Duration::from_hours(24);
+
+/// How long the generated client repeats a call with a key that it has chosen itself, at most.
+pub(crate) const CLIENT_RETRY_TIME: Duration = Duration::from_mins(30);
+
+/// The number of keys for akt's own retries after which an activation schedules their deletion.
+pub(crate) const RETRY_KEYS_PER_TASK: usize = 64;
 
 /// The number of idempotency keys that a new entity can handle without asking the store for them.
 pub(crate) const IDEMPOTENCY_HASHES: usize = 1024;
@@ -46,7 +46,16 @@ pub(crate) const IDEMPOTENCY_HASHES: usize = 1024;
 pub(crate) const FAILED_CALL_RETENTION: Duration = Duration::from_hours(7 * 24);
 
 /// Maximum size of a reply that is stored with its idempotency key.
-pub(crate) const IDEMPOTENCY_REPLY_BYTES: usize = 16 << 10;
+pub(crate) const IDEMPOTENCY_REPLY_BYTES: usize = 192 << 10;
+
+/// The size for which a batch of lookups counts each record.
+pub(crate) const LOOKUP_RECORD_BYTES: usize = 16 << 10;
+
+/// Maximum size of an error that is kept with its failed call.
+pub(crate) const FAILED_CALL_ERROR_BYTES: usize = 16 << 10;
+
+/// The delay of a stored call that only an operator may repeat.
+pub(crate) const PARKED_CALL_DELAY: Duration = Duration::from_hours(100 * 365 * 24);
 
 /// How long the keys of transactions outlast the deletion of their grain, at least. It exceeds the
 /// time for which a saga repeats one.

@@ -166,15 +166,30 @@ impl ClientTarget {
     }
 }
 
+impl ClientTarget {
+    #[cfg_attr(
+        not(feature = "http"),
+        allow(clippy::unnecessary_wraps, clippy::unused_self)
+    )]
+    fn prepare<P: WireProtocol + Send>(&self, message: P) -> Result<P, Unsent<P>> {
+        #[cfg(feature = "http")]
+        if self.is_durable {
+            return crate::persistence::keys::keyed::with_request_key(message, self);
+        }
+        Ok(message)
+    }
+}
+
 impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
     fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
-        let mut message = Some(message);
+        let mut message = Some(self.prepare(message)?);
         with_message(self.send(&mut message), &mut message)
     }
 
     fn deliver_waiting(&self, message: P) -> Waiting<'_, P> {
+        let prepared = self.prepare(message);
         Box::pin(async move {
-            let mut message = Some(message);
+            let mut message = Some(prepared?);
             with_message(self.send_waiting(&mut message).await, &mut message)
         })
     }

@@ -1,5 +1,7 @@
 //! Durable sends and reminders: calls that are committed with the caller's state.
 
+use std::any::type_name;
+use std::convert::Infallible;
 use std::fmt;
 use std::time::{Duration, SystemTime};
 
@@ -16,6 +18,7 @@ use crate::persistence::records::stored_call::{Callback, Repeat, ReplyTo, Stored
 use crate::persistence::store::{EntityId, millis, unix_millis};
 use crate::persistence::{Durable, FailedCall};
 use crate::system::SystemExt;
+use crate::wire::NeverRefuses;
 
 /// Returns the recipient of a durable send, and the call to store.
 fn addressed<P: WireProtocol, T, E>(
@@ -44,9 +47,10 @@ impl<A: Actor> Ctx<A> {
     /// never otherwise.
     ///
     /// The call is stored in the same transaction as the state, and is delivered even if this node
-    /// crashes. Calls to one grain are handled in order. If the recipient returns `Err`, that is
-    /// logged and [kept](crate::grain::Grains::failed_calls); to be told of it, use
-    /// [`send_durable_or`](Self::send_durable_or).
+    /// crashes. Calls to one grain are handled in order.
+    ///
+    /// The handler must not be able to refuse the call, so it returns no `Result`, or its error is only ever
+    /// retried, as an `anyhow::Error` is. For any other, use [`send_durable_or`](Self::send_durable_or).
     ///
     /// If the target is not a durable grain or the call cannot be serialized, nothing is committed
     /// and this handler's caller gets an error.
@@ -58,7 +62,27 @@ impl<A: Actor> Ctx<A> {
     /// ctx.send_durable(ctx.grain::<Account>(8).deposit(30));
     /// # Ok(()) }
     /// ```
-    pub fn send_durable<P: WireProtocol, T, E>(&mut self, call: Call<'_, P, T, E>)
+    pub fn send_durable<P: WireProtocol, T, E: NeverRefuses>(&mut self, call: Call<'_, P, T, E>)
+    where
+        A: Durable,
+    {
+        let (target, mut message, reply) = call.into_all();
+        // The macro has taken an alias of `Result` for a plain reply, so only the message knows its error.
+        let has_error = message.failing_reply().is_some();
+        if has_error && type_name::<E>() == type_name::<Infallible>() {
+            let reason = format!(
+                "`{}` returns an alias of `Result`, so it may refuse a durable send; give it the option \
+                 `result`, or use `send_durable_or`",
+                message.method()
+            );
+            return self.entity().send(Err(rejected(reason)));
+        }
+        self.send_durable_ignoring_refusal(Call::new(target, message, reply));
+    }
+
+    /// Like [`send_durable`](Self::send_durable), for a handler whose refusal needs no action. If it returns `Err`, that is
+    /// only logged and [kept](crate::grain::Grains::failed_calls).
+    pub fn send_durable_ignoring_refusal<P: WireProtocol, T, E>(&mut self, call: Call<'_, P, T, E>)
     where
         A: Durable,
     {

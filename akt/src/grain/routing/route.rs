@@ -301,6 +301,11 @@ impl Route {
             .map_or_else(|| self.hash(), AnyRef::uid)
     }
 
+    pub(in crate::grain) fn is_stateless(&self) -> bool {
+        self.host_and_key()
+            .is_ok_and(|(host, _)| host.is_stateless())
+    }
+
     pub(in crate::grain) fn local(&self) -> Option<AnyRef> {
         self.origin.clone()
     }

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use futures_core::future::BoxFuture;
 
+use crate::actor::call::ask_log::{Effect, Fate, LoggedAsk};
+use crate::actor::cell::current;
 use crate::actor::cell::message::with_message;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::{Activations, DefaultTimeout, Relocatable};
@@ -35,25 +37,38 @@ impl<G: Callee> GrainTarget<G> {
         ActorRef::from_target(Arc::new(Self { key, route }))
     }
 
+    /// Precedes each delivery. A tell is logged here, because a local actor's tells have no time for that.
     #[inline]
-    fn check(&self, message: &G::Messages) {
+    #[cfg_attr(not(feature = "http"), allow(clippy::unnecessary_wraps))]
+    fn prepare(&self, message: G::Messages) -> Result<G::Messages, Unsent<G::Messages>> {
         if message.is_local_only() {
             self.route.check_local_only(message.method());
         }
+        if G::IS_DURABLE
+            && let Some(log) = current::ask_log()
+            && !(message.is_ask() || message.is_special())
+            && !(message.is_idempotent() || message.only_reads())
+        {
+            LoggedAsk::new(log, message.method(), Effect::Always).end(Fate::Handled);
+        }
+        #[cfg(feature = "http")]
+        if G::IS_DURABLE {
+            return crate::persistence::keys::keyed::with_request_key(message, self);
+        }
+        Ok(message)
     }
 }
 
 impl<G: Callee> RefTarget<G::Messages> for GrainTarget<G> {
     fn deliver(&self, message: G::Messages) -> Result<(), Unsent<G::Messages>> {
-        self.check(&message);
-        let mut message = Some(message);
+        let mut message = Some(self.prepare(message)?);
         with_message(self.route.deliver(&self.key, &mut message), &mut message)
     }
 
     fn deliver_waiting(&self, message: G::Messages) -> Waiting<'_, G::Messages> {
-        self.check(&message);
+        let prepared = self.prepare(message);
         Box::pin(async move {
-            let mut message = Some(message);
+            let mut message = Some(prepared?);
             let sent = self.route.deliver_waiting(&self.key, &mut message).await;
             with_message(sent, &mut message)
         })
@@ -65,6 +80,10 @@ impl<G: Callee> RefTarget<G::Messages> for GrainTarget<G> {
 
     fn identity(&self) -> u64 {
         self.route.identity()
+    }
+
+    fn keeps_order(&self) -> bool {
+        !self.route.is_stateless()
     }
 
     fn local(&self) -> Option<AnyRef> {

@@ -71,7 +71,7 @@ export interface ViewStore<T> {
 
 /** The methods that every client has. */
 export interface BaseClient {
-  /** Posts JSON to a hand-written route, with retries. The route must honor `Idempotency-Key`. */
+  /** Posts JSON to a hand-written route, with retries. Its calls of durable grains take effect once. */
   post(url: string, body: unknown, options?: CallOptions): Promise<Result<unknown, unknown>>;
   /** Closes the connection, ends all subscriptions and rejects pending calls. */
   close(): void;
@@ -223,6 +223,8 @@ interface Attempt {
 }
 
 const CALL_TIMEOUT = 30_000;
+/** A server keeps a random key for an hour, so a call with one is not sent again after this long. */
+const RETRY_KEY_TIME = 1_800_000;
 const MAX_TIMER = 2 ** 31 - 1;
 const FIRST_BACKOFF = 200;
 /** A view must recover within 10 s, and Chromium adds up to 5 s after repeated failures to connect. */
@@ -303,8 +305,13 @@ function randomKey(): string {
   return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("-");
 }
 
+function hasRetryKey(repeat: Route["repeat"], options: CallOptions): boolean {
+  return repeat === "with-key" && options.idempotencyKey === undefined && (options.timeout ?? 0) <= RETRY_KEY_TIME;
+}
+
 function keyOf(repeat: Route["repeat"], options: CallOptions): string | undefined {
   if (options.idempotencyKey === null) return undefined;
+  if (hasRetryKey(repeat, options)) return `akt-retry-${randomKey()}`;
   return options.idempotencyKey ?? (repeat === "with-key" ? randomKey() : undefined);
 }
 
@@ -1189,7 +1196,13 @@ class Session {
         reason = `the call timed out; last error: ${problem.detail ?? problem.title}`;
         retrier.retry(message);
       };
-      const retrier: Retrier = new Retrier(() => send(receive));
+      const lastAttempt = hasRetryKey(route.repeat, options) ? Date.now() + RETRY_KEY_TIME : Infinity;
+      const retrier: Retrier = new Retrier(() => {
+        // Timers stand still while a device sleeps, so the deadline alone does not end the retries in time.
+        if (Date.now() <= lastAttempt) return send(receive);
+        const timer = setTimeout(expire, 0);
+        return { isSent: false, cancel: () => clearTimeout(timer) };
+      });
       let deadline = setTimeout(expire, timeout);
       this.pending.add(fail);
       options.signal?.addEventListener("abort", abort);

@@ -51,6 +51,9 @@ fn is_store_outage(error: &StoreError) -> bool {
         | StoreErrorKind::Config
         | StoreErrorKind::NewerRelease
         | StoreErrorKind::Rewound => true,
-        StoreErrorKind::Rejected | StoreErrorKind::KeyReused | StoreErrorKind::Taken => false,
+        StoreErrorKind::Rejected
+        | StoreErrorKind::KeyReused
+        | StoreErrorKind::ReplyNotKept
+        | StoreErrorKind::Taken => false,
     }
 }

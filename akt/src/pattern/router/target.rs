@@ -428,6 +428,10 @@ impl<P: Protocol + Send> Target<P> {
 }
 
 impl<P: Protocol + Send> RefTarget<P> for Target<P> {
+    fn keeps_order(&self) -> bool {
+        false
+    }
+
     fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
         let (message, keyed) = self.by_key(message);
         TAKER.set(0);

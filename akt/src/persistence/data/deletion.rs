@@ -7,12 +7,14 @@ use futures_util::{StreamExt, TryStreamExt};
 use super::expire::is_empty;
 use super::{DataError, DataStream, Page, StoredEntity, paged, read};
 use crate::actor::StoreError;
+use crate::base::limits::IDEMPOTENCY_MAX_AGE;
 use crate::base::limits::PURGE_RECORDS;
 use crate::persistence::FailedCall;
 use crate::persistence::jobs::generations;
+use crate::persistence::jobs::key_sweep;
 use crate::persistence::keys::retired_key::{self, RetiredKey};
 use crate::persistence::records::format::ERASED_EPOCH;
-use crate::persistence::records::key_record::{KeyRecord, Retention};
+use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::records::{format, undelivered};
@@ -136,8 +138,9 @@ impl StoredEntity {
     }
 
     fn retired(&self, record: &Record, now: u64) -> Option<RetiredKey> {
-        let ttl = Retention::of(self.kind.types.options()).ttl;
-        let mut retired = RetiredKey::of(record, now, ttl)?;
+        // The store has no place for a retired key that never expires.
+        let max_age = key_sweep::max_age(self.kind.types.options()).unwrap_or(IDEMPOTENCY_MAX_AGE);
+        let mut retired = RetiredKey::of(record, now, max_age)?;
         // The retired key is no longer encrypted with this grain's data key.
         if let Ok(KeyRecord {
             reply: Some(response),

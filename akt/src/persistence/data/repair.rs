@@ -61,7 +61,7 @@ fn resent(failure: &Record, now: u64) -> Result<Record, DataError> {
 }
 
 impl StoredEntity {
-    /// Deletes the state and the events, as `ctx.delete_state()` does. Reminders, durable sends and
+    /// Deletes the state and the events. Reminders, durable sends and
     /// idempotency keys remain.
     ///
     /// # Errors

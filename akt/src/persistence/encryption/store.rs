@@ -18,6 +18,7 @@ use super::Encryption;
 use super::cipher::{Cipher, DataKey, Nonces, Place, is_encrypted};
 use super::keyring::Keys;
 use crate::base::backoff::Backoff;
+use crate::base::limits::IDEMPOTENCY_MAX_AGE;
 use crate::base::limits::{ERASURE_RECORDS, ERASURES_MAX};
 use crate::base::rng::Rng;
 use crate::base::time::{self, WallClock};
@@ -171,7 +172,7 @@ impl Encrypted {
         let now = unix_millis(self.clock.checked_now());
         let mut retired = Vec::new();
         for record in &erased {
-            if let Some(mut key) = retired_key::RetiredKey::of(record, now, 0) {
+            if let Some(mut key) = retired_key::RetiredKey::of(record, now, IDEMPOTENCY_MAX_AGE) {
                 key.data = Bytes::new();
                 retired.push(key);
             }

@@ -147,7 +147,6 @@ impl Env {
     pub(super) fn context(&self) -> Context<'_> {
         Context {
             id: &self.id,
-            options: self.options,
             expires_keys: key_sweep::max_age(self.options).is_some(),
             now: self.now(),
         }

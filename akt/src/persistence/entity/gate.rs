@@ -216,6 +216,7 @@ impl OutputGate for Entity {
                 self.core().allow_discard();
             }
             Fact::HandlerError => self.core().note_handler_error(),
+            Fact::Told(actor) => self.core().note_told(actor),
             Fact::DeferredStoredCall => self.core().note_deferred(),
             Fact::LeftQueue => self.core().waits().turn.abandon(),
             Fact::RefusedLastCall => self.core().waits().turn.end(),
@@ -255,6 +256,10 @@ impl OutputGate for Entity {
 
     fn check_wait(&self) -> Result<(), AskFault> {
         self.core().check_wait()
+    }
+
+    fn has_told(&self, actor: u64) -> bool {
+        self.core().has_told(actor)
     }
 
     fn hold(&self, step: StepNumber, undone: &UndoFlag, output: Output) {

@@ -27,8 +27,12 @@ impl Entity {
         self.core().stage(event, Changes::push_event);
     }
 
-    pub(in crate::persistence) fn delete_state(&self) {
+    pub(crate) fn delete_state(&self) {
         self.core().delete_state();
+    }
+
+    pub(in crate::persistence) fn cancel_earlier_reminders(&self) {
+        self.core().cancel_earlier_reminders();
     }
 
     /// Adds a durable send.
@@ -84,6 +88,14 @@ impl Entity {
             return;
         };
         let cx = self.context();
+        // A start hook runs at each activation. Its task is not announced, because the store may keep another, so
+        // the first check of its record starts it.
+        if core.is_starting() {
+            let task = StoredTask::new(kind, input, cx.now + millis(delay), None);
+            core.ensure_task(task_record(&cx, &name, task, delay));
+            drop(core);
+            return drop(claim);
+        }
         let task = StoredTask::new(kind, input, cx.now + millis(delay), claim.as_ref());
         core.put_task_record(task_record(&cx, &name, task.clone(), next_check));
         let event = match claim {

@@ -1,4 +1,4 @@
-//! Deletes old idempotency keys, failed calls and cleared entries of the list of suspended sagas,
+//! Deletes the idempotency keys of ended retries, failed calls and cleared entries of the list of suspended sagas,
 //! without activating their entities.
 //!
 //! An entity that writes such a record also writes a *task*: a due record of an entity of the kind
@@ -9,9 +9,8 @@ use bytes::Bytes;
 use super::JobProgress;
 use crate::base::limits::{FAILED_CALL_RETENTION, STORE_PAGE};
 use crate::persistence::journal::Journal;
-use crate::persistence::keys::key_scan::{latest_key, remove_keys};
+use crate::persistence::keys::key_scan::remove_retry_keys;
 use crate::persistence::records::format;
-use crate::persistence::records::key_record::Retention;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{DueBy, EntityId, IndexedStore, Record, RecordId, bounded, millis};
 use crate::persistence::{FailedCall, Store, StoreError, StoreErrorKind};
@@ -58,19 +57,12 @@ impl EntityId {
     }
 }
 
-/// Returns the task that deletes the expired keys of `entity` at `due`.
-pub(in crate::persistence) fn key_task(
-    entity: &EntityId,
-    retention: Retention,
-    due: u64,
-) -> Record {
-    let Ok(data) = format::encode(&(retention.window, retention.ttl)) else {
-        unreachable!("invariant: two numbers are smaller than a record");
-    };
+/// Returns the task that deletes the expired retry keys of `entity` at `due`.
+pub(in crate::persistence) fn key_task(entity: &EntityId, due: u64) -> Record {
     Record {
         entity: task_owner(&entity.kind),
         name: RecordKind::Key.name(&[&due.to_be_bytes(), &entity.key]),
-        data,
+        data: Bytes::new(),
         due: Some(due),
     }
 }
@@ -212,9 +204,8 @@ async fn run_tasks(store: &dyn IndexedStore, tasks: &[Record], now: u64) -> Resu
     for task in tasks {
         if RecordKind::Key.matches(&task.name)
             && let Some(entity) = subject(task, KEY_TASK_NAME_BYTES)
-            && let Ok((window, ttl)) = format::decode(&task.data)
         {
-            delete_keys(store, &entity, Retention { window, ttl }, now).await?;
+            remove_retry_keys(store, &entity, now).await?;
         }
     }
     let failures = tasks.iter().filter_map(failure_of).collect();
@@ -224,33 +215,15 @@ async fn run_tasks(store: &dyn IndexedStore, tasks: &[Record], now: u64) -> Resu
     bounded(store.remove(tasks.to_vec())).await
 }
 
-/// Deletes the keys that the entity already treats as unknown. The count only grows while the entity
-/// has keys, which makes an outdated one safe.
-async fn delete_keys(
-    store: &dyn IndexedStore,
-    entity: &EntityId,
-    retention: Retention,
-    now: u64,
-) -> Result<(), StoreError> {
-    let Some(latest) = latest_key(store, entity).await? else {
-        return Ok(());
-    };
-    let count = latest.number + 1;
-    // A later release of the program may keep keys for longer than the one that wrote the task.
-    let retention = latest.retention.unwrap_or(retention);
-    remove_keys(store, entity, &|key| !retention.keeps(key, count, now)).await?;
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{EntityId, Retention, key_task};
+    use super::{EntityId, key_task};
 
     #[test]
     fn key_task_is_in_the_slice_of_its_writer() {
         for key in ["", "a", "b", "c"] {
             let writer = EntityId::new("Account", key);
-            let task = key_task(&writer, Retention { window: 1, ttl: 1 }, 7);
+            let task = key_task(&writer, 7);
             assert_eq!(task.entity.record_slice(&task.name), writer.slice());
             assert_eq!(task.entity.record_slice(b"f"), task.entity.slice());
             assert_eq!(writer.record_slice(&task.name), writer.slice());

@@ -12,8 +12,8 @@
 //! begins to age when the sweeps begin. A deploy that introduces a maximum age therefore deletes nothing
 //! for that long, and can be rolled back meanwhile.
 //!
-//! A saga repeats a call for less than two days, and its key only begins to age after that. So no
-//! maximum age makes a saga's step take effect twice.
+//! The key of one of akt's [own retries](crate::persistence::keys::retry_keys) is deleted when those have ended, and
+//! not before. So no maximum age makes a saga's step take effect twice.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::journal::Journal;
-use crate::persistence::keys::key_scan::remove_keys;
+use crate::persistence::keys::key_scan::{KeyPages, remove_keys};
 use crate::persistence::records::format::{self, SWEEP_KIND};
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::store::{
@@ -45,11 +45,7 @@ const MAX_PAUSE: Duration = Duration::from_hours(1);
 /// Returns the age at which a kind's keys are deleted, or `None` if they have no maximum age.
 pub(in crate::persistence) fn max_age(options: &DurableOptions) -> Option<Duration> {
     let age = options.idempotency_max_age.unwrap_or(IDEMPOTENCY_MAX_AGE);
-    if age == Duration::MAX {
-        return None;
-    }
-    // The kind has promised to remember each key for this long.
-    Some(age.max(options.idempotency_ttl.unwrap_or_default()))
+    (age != Duration::MAX).then_some(age)
 }
 
 /// Sweeps a type of durable actor until `system` terminates. Later calls for the type do nothing.
@@ -201,7 +197,7 @@ impl KeySweep {
     ) -> Result<(), StoreError> {
         let max_age = millis(self.max_age);
         let is_expired = |key: &KeyRecord| now.saturating_sub(progress.start_of(key)) >= max_age;
-        match remove_keys(store, entity, &is_expired).await {
+        match remove_keys(KeyPages::new(store, entity), now, &is_expired).await {
             Ok(count) => self.deleted += count,
             Err(error) if error.is_transient() => return Err(error),
             // One unreadable entity must not hold up the sweep.

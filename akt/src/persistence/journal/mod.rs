@@ -38,7 +38,7 @@ use super::task_failure::Policy;
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::actor::ReplySink;
 use crate::actor::admission::Admission;
-use crate::base::limits::{IDEMPOTENCY_REPLY_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES};
+use crate::base::limits::{LOOKUP_RECORD_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES};
 use crate::base::time::Pulse;
 use crate::dispatch::Handle;
 use crate::system::ActorSystem;
@@ -96,7 +96,7 @@ impl Connection {
         records: Vec<RecordId>,
     ) -> Result<Vec<Record>, StoreError> {
         // Counting the size of the results bounds a query.
-        let bytes = records.len() * IDEMPOTENCY_REPLY_BYTES;
+        let bytes = records.len() * LOOKUP_RECORD_BYTES;
         self.lookups.submit(entity, records, bytes).await
     }
 

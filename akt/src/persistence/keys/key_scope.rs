@@ -12,6 +12,7 @@
 use bytes::Bytes;
 
 use super::http_key::HTTP_KEY_PREFIX;
+use super::retry_keys::RetryKeys;
 use crate::actor::step::methods::Canonical;
 use crate::actor::{Caller, InboundCall};
 use crate::base::identity::Identity;
@@ -60,10 +61,9 @@ impl KeyScope {
         }
         let Identity(hash) = Identity::of(&parts);
 
-        // A saga's keys are kept for longer, and are recognized by their prefix.
-        let is_of_saga = key.starts_with(SAGA_KEY_PREFIX.as_bytes());
-        let saga = if is_of_saga { SAGA_KEY_PREFIX } else { "" };
-        format!("{saga}{CALLER_KEY_PREFIX}{hash:032x}").into()
+        // The keys of akt's own retries are recognized by their prefix.
+        let prefix = RetryKeys::of(key).map_or("", |keys| keys.prefix);
+        format!("{prefix}{CALLER_KEY_PREFIX}{hash:032x}").into()
     }
 
     fn add_peer<'a>(&'a self, parts: &mut Vec<&'a [u8]>) {

@@ -13,9 +13,10 @@ use crate::actor::cell::services::HomeServices;
 use crate::actor::refs::target::{Activations, DefaultTimeout, OptionsSource};
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
-    ActorPath, ActorRef, AnyRef, Ask, AskError, Call, RefTarget, Remoting, Reply, SendFault,
-    StopKind, TellError, TimedAsk, Unsent, Waiting, WireProtocol,
+    ActorPath, ActorRef, AnyRef, Ask, AskError, Call, InboundCall, RefTarget, Remoting, Reply,
+    SendFault, StopKind, TellError, TimedAsk, Unsent, Waiting, WireProtocol,
 };
+use crate::dispatch::Home;
 use crate::persistence::records::format::check_idempotency_key;
 use crate::system::ActorSystem;
 use crate::wire::Encoding;
@@ -25,8 +26,7 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// call gets the stored reply.
     ///
     /// Keys have 1 to 256 bytes and are scoped to the entity, the handler and the [caller](crate::actor::Caller). By default, an entity
-    /// remembers its last 1,024 keys and all that are younger than an hour, but none for much longer
-    /// than 30 days. The call is serialized, so the target must be a grain or a `remote` actor.
+    /// remembers each key for 30 days. The call is serialized, so the target must be a grain or a `remote` actor.
     ///
     /// Reusing a key with other arguments fails with
     /// [`StoreErrorKind::KeyReused`](crate::persistence::StoreErrorKind::KeyReused). Arguments are compared by value. The order
@@ -35,8 +35,7 @@ impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// boolean and string fields that both calls have. A `protobuf` value differs if a field with a non-default
     /// value was added or changed.
     ///
-    /// Keys that have left the window are deleted at about 1.5 times the TTL, or within about five minutes if the
-    /// kind sets only a window. The others are deleted at 1 to about 1.2 times their maximum age.
+    /// Keys are deleted at 1 to about 1.2 times their maximum age.
     ///
     /// ```
     /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
@@ -128,28 +127,62 @@ impl<P: WireProtocol + Send> Keyed<P> {
 
 impl<P: WireProtocol> Keyed<P> {
     fn serialize(&self, message: P) -> Result<P, Unsent<P>> {
-        let message = match message.into_inbound() {
-            // A full mailbox has returned the serialized call.
-            Ok(call) => return Ok(P::from_inbound(call)),
-            Err(message) => message,
-        };
-        let fault = match check_idempotency_key(&self.key.text) {
-            Err(error) => Some(SendFault::Store(error)),
-            Ok(()) => (!<P::Remoting as Remoting>::REMOTE).then_some(SendFault::NotRemote),
-        };
-        if let Some(fault) = fault {
+        if let Err(error) = check_idempotency_key(&self.key.text) {
+            let fault = SendFault::Store(error);
             return Err(Unsent { fault, message });
         }
-        let mut loopback = Loopback::new(Encoding::Named).allow_private(true);
-        let home = self.actor.home();
-        match home.and_then(|home| ActorSystem::of_services(HomeServices::of(&home).as_any())) {
-            Some(system) => system.enter(|| message.encode(&mut loopback))?,
-            None => message.encode(&mut loopback)?,
-        }
-        let mut call = loopback.into_call().with_origin(Origin::current());
-        call.set_kind(CallKind::Keyed(Box::new(self.key.clone())));
-        Ok(P::from_inbound(Box::new(call)))
+        serialize(message, self.actor.home(), |_| self.key.clone())
     }
+}
+
+fn serialize<P: WireProtocol>(
+    message: P,
+    home: Option<Arc<Home>>,
+    key_of: impl FnOnce(&mut InboundCall) -> CallKey,
+) -> Result<P, Unsent<P>> {
+    let message = match message.into_inbound() {
+        // A full mailbox has returned the serialized call.
+        Ok(call) => return Ok(P::from_inbound(call)),
+        Err(message) => message,
+    };
+    if !<P::Remoting as Remoting>::REMOTE {
+        let fault = SendFault::NotRemote;
+        return Err(Unsent { fault, message });
+    }
+    let mut loopback = Loopback::new(Encoding::Named).allow_private(true);
+    match home.and_then(|home| ActorSystem::of_services(HomeServices::of(&home).as_any())) {
+        Some(system) => system.enter(|| message.encode(&mut loopback))?,
+        None => message.encode(&mut loopback)?,
+    }
+    let mut call = loopback.into_call().with_origin(Origin::current());
+    let key = key_of(&mut call);
+    call.set_kind(CallKind::Keyed(Box::new(key)));
+    Ok(P::from_inbound(Box::new(call)))
+}
+
+/// Gives a call to the durable grain `target` a key, if a hand-written route makes it for a request that has one.
+#[cfg(feature = "http")]
+#[inline]
+pub(crate) fn with_request_key<P: WireProtocol>(
+    message: P,
+    target: &dyn RefTarget<P>,
+) -> Result<P, Unsent<P>> {
+    use crate::actor::refs::address::Address;
+
+    let Some(keys) = crate::actor::call::message_context::request_keys() else {
+        return Ok(message);
+    };
+    let needs_key = !message.is_idempotent() && !message.only_reads();
+    let can_have_key =
+        !message.is_special() && !message.is_local_only() && !message.replies_with_stream();
+    let (true, Some(Address::Grain { kind, key })) = (needs_key && can_have_key, target.address())
+    else {
+        return Ok(message);
+    };
+
+    let callee = (crate::remote::hash_of(kind, &key), message.method());
+    let home = target.home().and_then(|home| home.downcast().ok());
+    serialize(message, home, |call| keys.for_call(callee, call))
 }
 
 impl<P: WireProtocol + Send> RefTarget<P> for Keyed<P> {
@@ -179,6 +212,10 @@ impl<P: WireProtocol + Send> RefTarget<P> for Keyed<P> {
 
     fn default_timeout(&self) -> Option<DefaultTimeout> {
         self.actor.default_timeout()
+    }
+
+    fn has_key(&self) -> bool {
+        true
     }
 
     fn has_admission_control(&self) -> bool {

@@ -10,6 +10,7 @@
 //! shared name counts only if no own name extends it.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_128_with_seed};
@@ -75,16 +76,14 @@ pub(in crate::persistence) struct RetiredKey {
 
 impl RetiredKey {
     /// Returns `None` unless `record` is the key of a transaction. It is deleted at `now`, and its
-    /// kind keeps keys for `ttl` milliseconds.
-    pub(in crate::persistence) fn of(record: &Record, now: u64, ttl: u64) -> Option<Self> {
+    /// kind keeps keys for `max_age`.
+    pub(in crate::persistence) fn of(record: &Record, now: u64, max_age: Duration) -> Option<Self> {
         KeyRecord::parse_name(&record.name).filter(|(method, _)| *method == TRANSACTION_METHOD)?;
         let key = KeyRecord::decode(&record.data).ok();
-        let retention = key.as_ref().and_then(|key| key.retention);
-        let ttl = retention.map_or(ttl, |retention| retention.ttl.max(ttl));
         Some(Self {
             id: Location::of(&record.entity, &record.name).own,
             data: key.map_or_else(Bytes::new, |_| record.data.clone()),
-            due: now.saturating_add(ttl.max(millis(RETIRED_KEY_TTL))),
+            due: now.saturating_add(millis(max_age.max(RETIRED_KEY_TTL))),
         })
     }
 }
@@ -100,14 +99,8 @@ pub(in crate::persistence) fn records(keys: Vec<RetiredKey>) -> impl Iterator<It
 }
 
 pub(in crate::persistence) fn decode(data: &[u8]) -> Result<KeyRecord, String> {
-    let key = if data.is_empty() {
-        KeyRecord::default()
-    } else {
-        KeyRecord::decode(data)?
-    };
-    // The entity counts its keys from 0 again, and this one must stay in its window.
-    Ok(KeyRecord {
-        number: u64::MAX,
-        ..key
-    })
+    if data.is_empty() {
+        return Ok(KeyRecord::default());
+    }
+    KeyRecord::decode(data)
 }

@@ -14,7 +14,7 @@ use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::backfill::is_first_state;
 use crate::persistence::store::{Event, SliceRange, Statement};
-use crate::projection::build::Generation;
+use crate::projection::build::KeySuffix;
 use crate::projection::handler::{Definition, Failure};
 use crate::projection::page::{self, Page, set_position};
 use crate::projection::{BoxError, Transaction};
@@ -163,7 +163,7 @@ impl Runner {
         PageHandler {
             definition: Arc::clone(&self.definition),
             system: self.cluster.system().clone(),
-            generation: self.record.control.generation(),
+            suffix: self.record.control.key_suffix(),
             ignores_first_states: options.starts_at_end
                 && options.reads_states
                 && !self.record.control.needs_backfill(),
@@ -199,7 +199,7 @@ struct Skip {
 struct PageHandler {
     definition: Arc<Definition>,
     system: ActorSystem,
-    generation: Generation,
+    suffix: KeySuffix,
     /// Such a state existed before the first start, although its event is younger.
     ignores_first_states: bool,
     skip: Option<Skip>,
@@ -211,7 +211,7 @@ impl PageHandler {
     async fn handle(self, page: Page) -> Handled {
         let Definition { options, handler } = &*self.definition;
         let system = &self.system;
-        let generation = self.generation;
+        let suffix = self.suffix;
         let mut handled = Handled {
             range: page.range,
             events: Vec::with_capacity(page.events.len()),
@@ -228,9 +228,9 @@ impl PageHandler {
             let mut sql = Transaction::default();
             let skip = self.skip.as_ref();
             let start = || match skip.filter(|skip| skip.position == stored.position) {
-                Some(skip) => Ok(handler.skip(system, &stored, generation, &skip.error)),
+                Some(skip) => Ok(handler.skip(system, &stored, suffix, &skip.error)),
                 None if self.ignores_first_states && is_first_state(&stored.data) => Ok(None),
-                None => handler.handle(system, &stored, generation, &mut sql),
+                None => handler.handle(system, &stored, suffix, &mut sql),
             };
             if let Err(failure) = options.guard(start).await {
                 handled.range.to = stored.position - 1;

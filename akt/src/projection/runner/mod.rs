@@ -324,6 +324,7 @@ impl Runner {
             is_incomplete,
             store_id: options.uses_sql.then(|| store_id(&*self.store)),
             pin: control.pin(),
+            part_keys: control.key_suffix().part,
         });
         if is_incomplete {
             let message = format!(

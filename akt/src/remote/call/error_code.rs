@@ -59,11 +59,12 @@ const OVERLOADED: u32 = 1;
 const UNKNOWN_ARGUMENT: u32 = 2;
 
 // The subcodes of `STORE`.
-const STORE_SUBCODES: [(u32, StoreErrorKind); 4] = [
+const STORE_SUBCODES: [(u32, StoreErrorKind); 5] = [
     (1, StoreErrorKind::NewerRelease),
     (2, StoreErrorKind::KeyReused),
     (4, StoreErrorKind::Taken),
     (5, StoreErrorKind::IndexIncomplete),
+    (8, StoreErrorKind::ReplyNotKept),
 ];
 const TOO_LARGE_TO_STORE: u32 = 3;
 const HANDLER_UNAVAILABLE: u32 = 6;

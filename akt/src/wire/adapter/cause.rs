@@ -151,10 +151,16 @@ impl<D: Fallible<Error: Source> + ?Sized> Deserialize<Cause, D> for ArchivedCaus
 impl Schema for Cause {
     fn describe(schema: &mut SchemaWriter) {
         schema.primitive(NAME);
+        schema.note_failure();
     }
 
     fn put(&self, out: &mut NamedWriter<'_>) {
         out.mark_cause();
+        // The cause of an `AskError::Handler` is empty, and that handler's error follows it.
+        let (messages, _, _) = &self.0;
+        if !messages.is_empty() {
+            crate::wire::failure::note_cause(messages);
+        }
         self.0.put(out);
     }
 

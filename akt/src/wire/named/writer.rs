@@ -111,9 +111,17 @@ impl<'a> NamedWriter<'a> {
     }
 
     /// Records that the output contains an internal cause.
-    #[doc(hidden)]
-    pub fn mark_cause(&mut self) {
+    pub(crate) fn mark_cause(&mut self) {
         self.out.causes = Causes::Exposed;
+    }
+
+    /// Follows a variant with a status: a `failure`, or else a refusal, whatever it contains.
+    #[doc(hidden)]
+    pub fn mark_status(&mut self, failure: Option<crate::wire::Failure>) {
+        if failure.is_some() {
+            self.mark_cause();
+        }
+        crate::wire::failure::note_variant(failure);
     }
 
     /// Counts `count` heap-allocated values of type `T`, as a reader will.

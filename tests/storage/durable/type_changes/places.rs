@@ -131,7 +131,7 @@ macro_rules! release {
                 }
             }
 
-            #[grain(key = String, name = "Holder", durable(idempotency_ttl = "24h"))]
+            #[grain(key = String, name = "Holder", durable)]
             #[derive(Default)]
             pub struct Holder {
                 value: Option<Value>,

@@ -2,7 +2,7 @@
 #![no_implicit_prelude]
 #![deny(warnings)]
 
-#[::akt::actor(name = "Slot", durable(idempotency_window = 1))]
+#[::akt::actor(name = "Slot", durable)]
 pub struct Slot<T: ::akt::wire::Schema> {
     pub value: T,
     pub changed: ::core::option::Option<::std::time::SystemTime>,

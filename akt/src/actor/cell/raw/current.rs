@@ -133,6 +133,25 @@ pub(crate) fn uid() -> u64 {
         .map_or(0, |base| unsafe { base.as_ref() }.uid)
 }
 
+/// Reads the cell of the actor that runs on this thread, without counting a reference.
+#[allow(unsafe_code)]
+#[inline]
+fn with_base<R>(read: impl FnOnce(&Base) -> Option<R>) -> Option<R> {
+    // SAFETY: see the module docs.
+    NonNull::new(ACTOR.get().cast_mut()).and_then(|base| read(unsafe { base.as_ref() }))
+}
+
+/// Returns the log of the handler that runs on this thread, if it has one.
+#[inline]
+pub(crate) fn ask_log() -> Option<std::sync::Arc<crate::actor::call::ask_log::AskLog>> {
+    with_base(Base::ask_log)
+}
+
+#[inline]
+pub(crate) fn is_grain() -> bool {
+    with_base(|base| base.owner().map(drop)).is_some()
+}
+
 /// The actor that runs on this thread.
 #[allow(unsafe_code)]
 pub(crate) fn actor() -> Option<AnyRef> {

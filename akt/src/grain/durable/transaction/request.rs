@@ -10,6 +10,7 @@ use futures_util::future::BoxFuture;
 
 use super::plan::EncodedTransaction;
 use super::{Calls, TransactionError};
+use crate::actor::call::ask_log::{Effect, Fate, LoggedAsk};
 use crate::actor::call::caller_scope::{NotACall, NotSentUseScope, keep_caller};
 use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
@@ -96,7 +97,7 @@ impl<T, E> Transaction<T, E> {
     /// The key has 1 to 256 bytes. One of the grains stores it, and keeps it as long as its other
     /// [idempotency keys](crate::actor::Call::idempotency_key).
     ///
-    /// If that grain is deleted, the key is kept for three more days, or its `idempotency_ttl` if longer. A repeat
+    /// If that grain is deleted, the key is kept for its maximum age again, and at least three days. A repeat
     /// does not run, but fails with the permanent `OutcomeUnknown(ReplyNotSent)`, if an erased grain held the key or
     /// replied with more than `()`, or if a kind was renamed. After a rename, so may another transaction that shares
     /// a grain and the key.
@@ -126,7 +127,13 @@ impl<T, E> Transaction<T, E> {
                           from a saga, or with `ctx.pipe`";
             return Err(TransactionError::Unsupported(reason.into()));
         }
-        if let Some(key) = &self.key {
+        let key = self.key;
+        #[cfg(feature = "http")]
+        let key = key.or_else(|| {
+            let keys = crate::actor::call::message_context::request_keys()?;
+            Some(keys.for_transaction())
+        });
+        if let Some(key) = &key {
             let checked = check_idempotency_key(key);
             checked.map_err(|error| TransactionError::InvalidKey(error.detail().clone()))?;
             encoded.identify();
@@ -134,7 +141,15 @@ impl<T, E> Transaction<T, E> {
         let (Some(begin), Some(coordinator)) = (encoded.begin(), encoded.coordinator()) else {
             return encoded.read_empty();
         };
-        let mut call = begin.call(self.key).with_origin(Origin::current());
+        let log = if key.is_none() {
+            current::ask_log()
+        } else {
+            None
+        };
+        let mut logged = log.map(|log| LoggedAsk::new(log, "transaction", Effect::Always));
+        logged.iter_mut().for_each(LoggedAsk::begin);
+
+        let mut call = begin.call(key).with_origin(Origin::current());
         let reply = encoded_reply(&mut call);
         let timeout = self
             .timeout
@@ -153,8 +168,18 @@ impl<T, E> Transaction<T, E> {
                 .unwrap_or(Err(AskFault::Timeout)),
             None => asked.await,
         };
-        let stored = stored.map_err(|fault| encoded.failed(fault))?;
-        encoded.read(format::payload(&stored).unwrap_or_default(), true)
+        let result = match stored {
+            Ok(stored) => encoded.read(format::payload(&stored).unwrap_or_default(), true),
+            Err(fault) => Err(encoded.failed(fault)),
+        };
+        if let Some(logged) = logged {
+            logged.end(match result {
+                Ok(_) => Fate::Handled,
+                Err(TransactionError::OutcomeUnknown(_)) => Fate::Unknown,
+                Err(_) => Fate::NotHandled,
+            });
+        }
+        result
     }
 }
 

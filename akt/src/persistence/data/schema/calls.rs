@@ -4,11 +4,12 @@ use super::tasks::TaskTypes;
 use super::values::{Finding, Mismatch, ValueCheck};
 use super::{Extent, Scan};
 use crate::actor::{AskFault, StoreError};
+use crate::base::limits::CHECKED_REPLY_AGE;
 use crate::base::limits::STORE_PAGE;
 use crate::base::text::Sanitized;
 use crate::persistence::data::{StoredEntity, StoredKind, read};
 use crate::persistence::keys::key_scan::KeyPages;
-use crate::persistence::records::key_record::{KeyRecord, Retention};
+use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::records::task::StoredTask;
@@ -161,9 +162,10 @@ impl ValueCheck {
         let signature = kind.types.methods().signature(method)?;
         let key = KeyRecord::decode(&record.data).ok()?;
         let reply = key.reply.as_ref()?;
-        // A grain keeps its latest keys for ever, so their types could never change. A retry that comes
+        // Otherwise, the type of a reply could not change for as long as keys are kept. A retry that comes
         // this late gets a decoding error, and is not handled again.
-        let is_old = !Retention::of(kind.types.options()).is_young(&key, kind.now());
+        let age = kind.now().saturating_sub(key.time.unwrap_or(0));
+        let is_old = u128::from(age) >= CHECKED_REPLY_AGE.as_millis();
         match self.observe(reply, || (signature.types.read_reply)(reply).err())? {
             Mismatch::Undecodable(_) if is_old => None,
             mismatch => Some(format!(

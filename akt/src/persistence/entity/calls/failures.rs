@@ -6,10 +6,12 @@
 //! | claims a unique value that is taken | is undone | the same |
 //! | panics, or cannot be called | is rolled back | is postponed, longer each time |
 //! | claims a value of an incomplete index | is undone | the same |
-//! | returns an error with the status 500 or 503 | is discarded | the same |
+//! | returns an internal or retryable error | is discarded | the same |
+//! | returns one after an ask that is not safe to repeat | is discarded | waits for an operator, or skips this tick |
 
 use std::fmt::Display;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 
@@ -22,7 +24,7 @@ use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, ReplySink, StoreError, StoreErrorKind};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
-    IDEMPOTENCY_REPLY_BYTES, REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX,
+    FAILED_CALL_ERROR_BYTES, PARKED_CALL_DELAY, REMINDER_FAILURE_DELAY, REMINDER_FAILURE_DELAY_MAX,
 };
 use crate::base::text::Sanitized;
 use crate::persistence::FailedCall;
@@ -30,7 +32,9 @@ use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
 use crate::persistence::entity::proto::{Changes, Claimant, Context, Core, next_tick};
 use crate::persistence::records::record_kind::RecordKind;
-use crate::persistence::records::stored_call::{CallFailure, Callback, ReplyTo, StoredCall};
+use crate::persistence::records::stored_call::{
+    CallFailure, Callback, Repeat, ReplyTo, StoredCall,
+};
 use crate::persistence::store::{Record, millis};
 use crate::persistence::task_failure::count_rollback;
 use crate::wire::inspect::{Composite, TEXT_BYTES, describe};
@@ -140,7 +144,18 @@ fn report_failure(entity: &Env, failure: &FailedCall) {
 }
 
 /// Delays a record that cannot be handled, so that it does not block the others.
-pub(super) fn postponed(entity: &Env, mut record: Record, reason: &dyn Display) -> Record {
+pub(super) fn postponed(entity: &Env, record: Record, reason: &dyn Display) -> Record {
+    delayed(entity, record, reason, |failures| {
+        BACKOFF.delay(failures - 1, 0)
+    })
+}
+
+fn delayed(
+    entity: &Env,
+    mut record: Record,
+    reason: &dyn Display,
+    delay_after: fn(u32) -> Duration,
+) -> Record {
     let mut method = None;
     let mut failures = 1;
     if let Ok(mut call) = StoredCall::decode(&record.data) {
@@ -150,7 +165,7 @@ pub(super) fn postponed(entity: &Env, mut record: Record, reason: &dyn Display) 
         failures = call.failures;
         record.data = call.encode().unwrap_or(record.data);
     }
-    let delay = BACKOFF.delay(failures - 1, 0);
+    let delay = delay_after(failures);
     if let Some(line) = entity.line_for_failure("postponed call") {
         tracing::error!(
             entity = ?entity.path(),
@@ -175,6 +190,7 @@ struct Unheard {
     method: MethodId,
     body: Bytes,
     reminder: Option<String>,
+    repeats: bool,
     callback: Option<Callback>,
 }
 
@@ -184,6 +200,7 @@ impl Unheard {
             method: call.method,
             body: call.body.clone(),
             reminder: reminder_name(record),
+            repeats: call.repeat != Repeat::Never,
             callback: match &call.reply_to {
                 ReplyTo::Callback(callback) => Some(callback.clone()),
                 _ => None,
@@ -231,29 +248,24 @@ impl ErrorSink {
         let call = Unheard::new(record, call);
         Self { tracker, call }
     }
-}
 
-impl ReplySink for ErrorSink {
-    fn wants_only_errors(&self) -> bool {
-        true
+    /// Puts the call back for later, as `delay` returns it.
+    fn keep(&self, delay: impl FnOnce(Record) -> Record) {
+        let step = &self.tracker.step;
+        let Some(record) = step.entity.core().stored_call().cloned() else {
+            return;
+        };
+        let record = delay(record);
+        let replying = step.replying();
+        step.entity.core().put_with_reply(&replying, record);
     }
 
-    fn reply(
-        self: Box<Self>,
-        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
-    ) {
-        let Self { tracker, call } = *self;
+    /// Ends the call, keeps its failure, and tells its sender.
+    fn fail(self, text: String, error: Option<&[u8]>) {
+        let Self { tracker, call } = self;
         let entity = &tracker.step.entity;
-        let mut buffer = AlignedBuffer::new();
-        let encoded = entity.system.enter(|| encode(&mut buffer));
-        let result = Composite::parse(buffer.as_slice());
-        let error = result.and_then(|result| result.field("0"));
-        let text = match encoded {
-            Ok(()) => describe(error.unwrap_or_default()),
-            Err(reason) => format!("an error that cannot be serialized: {reason}"),
-        };
         let mut failure = call.failure(entity, text);
-        let kept = error.filter(|error| error.len() <= IDEMPOTENCY_REPLY_BYTES);
+        let kept = error.filter(|error| error.len() <= FAILED_CALL_ERROR_BYTES);
         failure.error = kept.map(Bytes::copy_from_slice);
 
         let step = tracker.step.replying();
@@ -281,6 +293,28 @@ impl ReplySink for ErrorSink {
             Output::Run(Box::new(report)),
         );
     }
+}
+
+impl ReplySink for ErrorSink {
+    fn wants_only_errors(&self) -> bool {
+        true
+    }
+
+    fn reply(
+        self: Box<Self>,
+        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+    ) {
+        let entity = &self.tracker.step.entity;
+        let mut buffer = AlignedBuffer::new();
+        let encoded = entity.system.enter(|| encode(&mut buffer));
+        let result = Composite::parse(buffer.as_slice());
+        let error = result.and_then(|result| result.field("0"));
+        let text = match encoded {
+            Ok(()) => describe(error.unwrap_or_default()),
+            Err(reason) => format!("an error that cannot be serialized: {reason}"),
+        };
+        self.fail(text, error);
+    }
 
     fn passes(&self, handover: Handover) {
         self.tracker.passes(handover);
@@ -288,18 +322,31 @@ impl ReplySink for ErrorSink {
 
     fn fault(self: Box<Self>, fault: AskFault) {
         let step = &self.tracker.step;
+        let entity = &step.entity;
         if step.is_undone_by(&fault) {
-            let Some(mut record) = step.entity.core().stored_call().cloned() else {
-                return;
-            };
-            // A task's result outlasts any outage, but not a handler that keeps failing.
-            if !fault.is_transient() {
-                record = count_rollback(record);
-            }
-            let record = postponed(&step.entity, record, &fault);
-            let replying = step.replying();
-            return step.entity.core().put_with_reply(&replying, record);
+            return self.keep(|mut record| {
+                // A task's result outlasts any outage, but not a handler that keeps failing.
+                if !fault.is_transient() {
+                    record = count_rollback(record);
+                }
+                postponed(entity, record, &fault)
+            });
         }
+
+        let is_unsafe_to_repeat =
+            matches!(fault, AskFault::ReplyNotSent(_)) && entity.core().is_discarding(step.number);
+        let reuses_saga_id =
+            matches!(&fault, AskFault::Store(error) if error.kind() == StoreErrorKind::KeyReused);
+        // The fallback of a call that may have had an effect must not run, because it would make up for none.
+        if (is_unsafe_to_repeat && self.call.repeats)
+            || (reuses_saga_id && self.call.callback.is_some())
+        {
+            return self.fail(fault.to_string(), None);
+        }
+        if is_unsafe_to_repeat || reuses_saga_id {
+            return self.keep(|record| delayed(entity, record, &fault, |_| PARKED_CALL_DELAY));
+        }
+
         // Any other fault belongs to a handler that ran, and its step decides about the call.
         if !matches!(fault, AskFault::NoReply | AskFault::Panicked)
             && let Some(call) = step.entity.core().due_call(step.number)

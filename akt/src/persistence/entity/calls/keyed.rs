@@ -9,6 +9,7 @@ use crate::actor::meter::Measure;
 use crate::actor::step::output::{OpenReply, Verdict};
 use crate::actor::step::ticket::uncertain;
 use crate::actor::{AskFault, InboundCall, ReplySink, StoreError, StoreErrorKind};
+use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
 use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key, used_by_another_caller};
@@ -32,7 +33,7 @@ pub(super) fn admit_keyed(
         return;
     };
     let cx = entity.context();
-    let earlier = entity.core().admit_key(&cx, &key);
+    let earlier = entity.core().admit_key(&key);
     let earlier = match earlier {
         Ok(earlier) => earlier,
         Err(error) => return refuse_keyed(entity, call, error),
@@ -61,7 +62,7 @@ pub(super) fn admit_keyed(
 
 /// Replies to the call of a transaction and returns `true`, unless its key is new.
 pub(crate) fn repeat_transaction(entity: &Entity, key: &Key, call: &mut InboundCall) -> bool {
-    let earlier = entity.core().admit_key(&entity.context(), key);
+    let earlier = entity.core().admit_key(key);
     let Some(earlier) = earlier.transpose() else {
         return false;
     };
@@ -140,6 +141,10 @@ impl KeyedSink {
     fn repeat(self, earlier: Handled) {
         let outcome = earlier.record.reply.ok_or_else(|| match earlier.running {
             Some(_) => AskFault::NoReply,
+            None if earlier.record.had_large_reply => {
+                let detail = format!("it had more than {IDEMPOTENCY_REPLY_BYTES} bytes");
+                AskFault::Store(StoreError::new(StoreErrorKind::ReplyNotKept, detail))
+            }
             None => AskFault::ReplyNotSent(
                 "this idempotency key was handled, but no reply was stored for this caller".into(),
             ),

@@ -67,7 +67,7 @@ pub(super) fn peek(entity: &Entity, call: &InboundCall) -> Option<InboundCall> {
     let key = key_of(entity, call);
     let mut core = entity.core();
     if let Some(key) = key
-        && !matches!(core.earlier_call(&entity.context(), &key), Ok(None))
+        && !matches!(core.earlier_call(&key), Ok(None))
     {
         return None;
     }

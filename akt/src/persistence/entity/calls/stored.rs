@@ -12,7 +12,7 @@ use crate::actor::call::kind::{CallKind, DueToken};
 use crate::actor::remoting::transport::OnDone;
 use crate::actor::reply::Handover;
 use crate::actor::step::StepNumber;
-use crate::actor::{AskFault, InboundCall, ReplySink};
+use crate::actor::{AskFault, InboundCall, ReplySink, StoreErrorKind};
 use crate::base::limits::STORE_PAGE;
 use crate::base::time;
 use crate::dispatch::task;
@@ -270,6 +270,7 @@ impl ReplySink for Responder {
         }
         let is_refusal = fault.not_delivered()
             || matches!(fault, AskFault::Decode(_) | AskFault::Refused(_))
+            || matches!(&fault, AskFault::Store(error) if error.kind() == StoreErrorKind::KeyReused)
             || step.is_undone_by(&fault);
         let is_handled = !is_refusal || self.tracker.has_outlived_step();
         self.send(Err(CallFailure::new(is_handled, fault.to_string())));

@@ -34,7 +34,7 @@ async fn fence_and_read(entity: &Entity) -> Result<(Activation, Keys), StoreErro
     if loaded.summary.is_some() {
         entity.journal.start_expiry(&entity.system);
     }
-    let keys = Keys::summarized(loaded.summary, Sequence::new(loaded.activation.sequence));
+    let keys = Keys::after(Sequence::new(loaded.activation.sequence));
     Ok((loaded.activation, keys))
 }
 

@@ -10,7 +10,6 @@ use crate::actor::{AskFault, StoreError};
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Handled, Key, Known, Lookup};
-use crate::persistence::keys::key_scan::key_count;
 use crate::persistence::keys::retired_key;
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::task::StoredTask;
@@ -63,14 +62,6 @@ async fn read_keys(entity: &Entity, lookup: &Lookup) -> Result<HashMap<Bytes, By
     }
     let _permit = entity.journal.admission.force(None);
     let connection = entity.journal.connect().await?;
-    // No key is added before the count is known, so the scan misses none.
-    if lookup.needs_count {
-        let count = key_count(&*connection.store, &entity.id).await?;
-        entity.core().keys_counted(count);
-        if count == 0 && !keys.iter().any(Key::is_of_transaction) {
-            return Ok(HashMap::new());
-        }
-    }
     let id = |name| RecordId {
         entity: entity.id.clone(),
         name,
@@ -112,5 +103,5 @@ fn record_of(
         .filter(|data| !data.is_empty())
         .map(|data| KeyRecord::decode(data))
         .collect();
-    Ok(records?.into_iter().max_by_key(|record| record.number))
+    Ok(records?.into_iter().max_by_key(|record| record.time))
 }

@@ -4,13 +4,17 @@ use std::sync::Arc;
 
 use super::shared_commit::{role_in_shared_commit, write_shared};
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::limits::STORE_PAGE;
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
 use crate::persistence::entity::proto::{Epoch, Submission, write_size};
 use crate::persistence::index::{has_claims, submit_claim};
 use crate::persistence::journal::restore::Confirmed;
 use crate::persistence::journal::superseded;
-use crate::persistence::store::{Activation, EntityId, LogSync, Write, WriteOutcome, unavailable};
+use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::store::{
+    Activation, EntityId, LogSync, Record, Write, WriteOutcome, bounded, unavailable,
+};
 
 /// How often one write takes the epoch back. Each previous owner can raise it only once.
 const RECLAIMS: usize = 3;
@@ -114,11 +118,32 @@ pub(crate) async fn complete(
         let stored = Box::pin(entity.journal.find_reminders(&entity.id, &names)).await;
         submission.keep_ticks(&stored.map_err(StoreError::unwritten)?);
     }
+    if submission.cancels_reminders {
+        let stored = Box::pin(stored_reminders(entity)).await;
+        submission.cancel_reminders(stored.map_err(StoreError::unwritten)?);
+    }
     if Epoch::new(submission.write.epoch) == Epoch::NO_ROW {
         let created = create_row(entity, creation).await;
         submission.write.epoch = created.map_err(StoreError::unwritten)?.get();
     }
     Ok(())
+}
+
+/// Reads all reminders and tasks of the entity.
+async fn stored_reminders(entity: &Entity) -> Result<Vec<Record>, StoreError> {
+    let store = &entity.journal.connect().await?.store;
+    let end = RecordKind::Reminder.end();
+    let mut records: Vec<Record> = Vec::new();
+    loop {
+        let last = records.last().map(|record| record.name.clone());
+        let after = last.unwrap_or_else(|| RecordKind::Reminder.name(&[]));
+        let page = bounded(store.scan(&entity.id, &after, &end, STORE_PAGE)).await?;
+        let is_last = page.len() < STORE_PAGE;
+        records.extend(page);
+        if is_last {
+            return Ok(records);
+        }
+    }
 }
 
 async fn raise_epoch(entity: &Entity, sync: LogSync) -> Result<Activation, StoreError> {

@@ -30,7 +30,6 @@ use std::mem::take;
 use bytes::Bytes;
 
 use super::changes::Changes;
-use super::key_table::Counter;
 use super::keys::Key;
 use super::pipeline::Submission;
 use super::reminders::ReminderChanges;
@@ -54,8 +53,8 @@ pub(crate) fn dependent_abort() -> StoreError {
     superseded("an earlier transaction of one of the grains has failed")
 }
 
-/// A summary of version 0, which says nothing about the entity's keys.
-const EMPTY_SUMMARY: &[u8] = &[0];
+/// Starts a mark. The summaries in which akt 0.1 counted an entity's keys start with 1.
+const MARK_VERSION: &[u8] = &[0];
 
 /// The fault of the outputs of an aborted step.
 pub(crate) fn aborted() -> AskFault {
@@ -135,8 +134,8 @@ struct Unresolved {
     progress: Progress,
     /// The size of its write and of its copy of the fields.
     bytes: usize,
-    /// The entity's counter after its write.
-    counter: Option<Counter>,
+    /// The names of the reminders that it sets, which a later part may cancel.
+    reminders: Vec<Bytes>,
     /// The summary that identifies the latest write with this part as its first.
     mark: Option<Bytes>,
     /// The last step in that write, if the queue has formed it.
@@ -157,11 +156,10 @@ enum Progress {
 }
 
 impl Unresolved {
-    /// Appends a random ID to the summary of a write that may have to be recognized later. The epoch
+    /// Puts a random ID in the summary of a write that may have to be recognized later. The epoch
     /// and sequence cannot identify a write, because a repair changes them in the same way.
     fn mark(&mut self, write: &mut Write, random: u64) {
-        let summary = write.summary.as_deref().unwrap_or(EMPTY_SUMMARY);
-        write.summary = Some([summary, &random.to_be_bytes()].concat().into());
+        write.summary = Some([MARK_VERSION, &random.to_be_bytes()].concat().into());
         self.mark.clone_from(&write.summary);
     }
 }
@@ -319,7 +317,7 @@ impl Core {
             key: part.call.key.as_ref().map(|key| key.stored().name.clone()),
             progress: Progress::Running,
             bytes: 0,
-            counter: None,
+            reminders: Vec::new(),
             mark: None,
             merged_to: StepNumber::NONE,
         });
@@ -338,12 +336,17 @@ impl Core {
         }
         let with_key = take(&mut self.step);
         step.changes.append(with_key.changes);
-        step.counter = with_key.counter;
         let after = self.counts_after(&step);
-        let changes = take(&mut step.changes);
+        let mut changes = take(&mut step.changes);
         self.phase = Phase::Deciding { step, after };
+        // The store does not have the reminders of the earlier parts yet.
+        for name in self.chain.parts.iter().flat_map(|part| &part.reminders) {
+            if changes.cancels_reminders() && !changes.affects(name) {
+                changes.delete(name.clone());
+            }
+        }
         if let Some(part) = self.chain.parts.back_mut() {
-            part.counter = after.counter;
+            part.reminders = changes.reminder_names();
         }
         self.submission(id, changes, after, self.current())
     }
@@ -415,10 +418,8 @@ impl Core {
             "the earlier parts are resolved"
         );
         let sequence = self.row.sequence();
-        let counter = self.chain.part(last).and_then(|part| part.counter);
         if let Some(part) = self.chain.part(first) {
             write.sequence = sequence.get();
-            write.summary = counter.and_then(|counter| counter.summary(sequence.next()));
             part.mark(write, random);
             part.merged_to = last;
         }
@@ -480,7 +481,6 @@ impl Core {
         for part in self.chain.parts.iter_mut().rev() {
             if let Progress::Ended { before, undo, .. } = &mut part.progress {
                 self.events = before.events;
-                self.keys.continue_from(before.counter);
                 self.undo = Undo::merge(undo.take(), self.undo.take());
             }
         }

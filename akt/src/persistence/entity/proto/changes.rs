@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::numbers::EventNumber;
 use super::pipeline::Submission;
-use super::reminders::{KeepsTick, has_ended};
+use super::reminders::{KeepsTick, has_ended, is_reminder};
 use crate::actor::step::StepNumber;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{IndexChange, Record, RecordId, Snapshot, Write};
@@ -26,6 +26,8 @@ pub(crate) struct Changes {
     records: BTreeMap<Bytes, Option<Record>>,
     /// The reminders in `records` that must still be compared with the stored ones.
     unsettled: BTreeMap<Bytes, KeepsTick>,
+    /// The stored reminders that are not in `records` are canceled.
+    cancels_reminders: bool,
     /// The stored sends that the steps have handled.
     required: Vec<Bytes>,
     depends_on: Vec<RecordId>,
@@ -96,6 +98,22 @@ impl Changes {
         self.records.insert(name, None);
     }
 
+    /// Cancels the reminders that were set before these changes.
+    pub(crate) fn cancel_earlier_reminders(&mut self) {
+        self.cancels_reminders = true;
+        self.force_write();
+    }
+
+    pub(crate) fn cancels_reminders(&self) -> bool {
+        self.cancels_reminders
+    }
+
+    /// Returns the names of the reminders that are set.
+    pub(crate) fn reminder_names(&self) -> Vec<Bytes> {
+        let set = self.records.values().flatten().filter(|it| is_reminder(it));
+        set.map(|record| record.name.clone()).collect()
+    }
+
     /// Returns the names of the records that are put or deleted.
     pub(crate) fn record_names(&self) -> impl Iterator<Item = &Bytes> {
         self.records.keys()
@@ -130,7 +148,6 @@ impl Changes {
     }
 
     /// [Reverts](Self::revert) the puts for which `is_reverted` returns `true`.
-    #[cfg(feature = "saga")]
     pub(crate) fn revert_puts(&mut self, mut is_reverted: impl FnMut(&Record) -> bool) {
         self.records
             .retain(|_, record| !record.as_ref().is_some_and(&mut is_reverted));
@@ -140,7 +157,8 @@ impl Changes {
     /// Returns `None` if they have handled, canceled or replaced it.
     pub(crate) fn still_due(&mut self, stored: Record) -> Option<Record> {
         let Some(staged) = self.records.get_mut(&stored.name) else {
-            return Some(stored);
+            let is_canceled = self.cancels_reminders && is_reminder(&stored);
+            return (!is_canceled).then_some(stored);
         };
         let keeps_tick = self.unsettled.remove(&stored.name)?;
         let merged = keeps_tick.merge(&stored, staged.as_ref()?);
@@ -175,6 +193,12 @@ impl Changes {
             );
             *self = later;
             return;
+        }
+        if later.cancels_reminders {
+            self.cancels_reminders = true;
+            for name in self.reminder_names() {
+                self.delete(name);
+            }
         }
         for name in &later.required {
             self.require_call(name);
@@ -214,6 +238,7 @@ impl Changes {
             last_step,
             indexes: self.indexes,
             unsettled: self.unsettled,
+            cancels_reminders: self.cancels_reminders,
         }
     }
 }

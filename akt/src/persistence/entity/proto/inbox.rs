@@ -199,7 +199,17 @@ impl Inbox {
         }
     }
 
+    /// Makes the placeholders of all reminders do nothing.
+    pub(super) fn forget_reminders(&mut self) {
+        let is_reminder = super::reminders::is_reminder;
+        self.queued.retain(|_, queued| !is_reminder(&queued.record));
+        for waiting in &mut self.waiting {
+            waiting.take_if(|record| is_reminder(record));
+        }
+    }
+
     pub(super) fn reread_reminders(&mut self, dropped: &Changes) {
+        self.is_woken |= dropped.cancels_reminders();
         for name in dropped.record_names() {
             if RecordKind::Reminder.matches(name) {
                 // The step may have changed or canceled a tick that was in the mailbox.

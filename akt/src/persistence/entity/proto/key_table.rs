@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::mem::take;
 use std::sync::Arc;
 
-use bytes::{Buf, Bytes};
+use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::changes::Changes;
@@ -13,19 +13,14 @@ use super::numbers::Sequence;
 use crate::actor::StoreError;
 use crate::actor::step::StepNumber;
 use crate::actor::step::methods::{Handler, MethodTable};
-use crate::base::limits::IDEMPOTENCY_HASHES;
+use crate::base::limits::{IDEMPOTENCY_HASHES, RETRY_KEYS_PER_TASK};
 use crate::persistence::records::format::TRANSACTION_METHOD;
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::wire::MethodId;
 
-/// The first byte of an entity's summary.
-const SUMMARY_VERSION: u8 = 1;
-
 #[derive(Default)]
 pub(crate) struct Keys {
-    /// As of the last step that ended. `None` until the keys in the store have been counted.
-    counter: Option<Counter>,
     /// By record name. A key stays here while the store may not have its latest record, so the
     /// store's answer for any other key is current.
     known: HashMap<Bytes, Known>,
@@ -37,15 +32,15 @@ pub(crate) struct Keys {
     wanted: Vec<Key>,
     is_looking_up: bool,
     handlers: Vec<Arc<Handler>>,
-    /// The entity may have been deleted, and so may have [retired](crate::persistence::keys::retired_key) keys.
-    may_have_retired: bool,
+    /// The number of retry keys that this activation has added, and when its last task to delete them is due.
+    retry_keys: (usize, u64),
 }
 
 /// The keys of an idle entity. Those of one that has handled no keyed call take no allocation.
 #[derive(Default)]
 pub(crate) enum IdleKeys {
     #[default]
-    Uncounted,
+    Unread,
     None,
     Some(Box<Keys>),
 }
@@ -53,11 +48,10 @@ pub(crate) enum IdleKeys {
 impl From<Keys> for IdleKeys {
     fn from(keys: Keys) -> Self {
         // Every use of a key registers its handler first.
-        match (keys.counter, &keys.rest) {
+        match &keys.rest {
             _ if !keys.handlers.is_empty() => Self::Some(Box::new(keys)),
-            (None, Rest::Nothing) => Self::Uncounted,
-            (Some(counter), Rest::Hashes(_)) if counter == Counter::default() => Self::None,
-            _ => Self::Some(Box::new(keys)),
+            Rest::Nothing => Self::Unread,
+            Rest::Hashes(_) => Self::None,
         }
     }
 }
@@ -65,8 +59,8 @@ impl From<Keys> for IdleKeys {
 impl From<IdleKeys> for Keys {
     fn from(idle: IdleKeys) -> Self {
         match idle {
-            IdleKeys::Uncounted => Self::default(),
-            IdleKeys::None => Self::summarized(None, Sequence::UNWRITTEN),
+            IdleKeys::Unread => Self::default(),
+            IdleKeys::None => Self::after(Sequence::UNWRITTEN),
             IdleKeys::Some(keys) => *keys,
         }
     }
@@ -111,70 +105,22 @@ impl Handled {
     }
 }
 
-/// The numbers that an entity keeps in its summary.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Counter {
-    /// The keyed calls that the entity has handled.
-    pub(super) count: u64,
-    /// When the last task to delete its expired keys is due.
-    pub(super) sweep_due: u64,
-}
-
-impl Counter {
-    /// Returns the summary of the write that raises the entity's sequence to `sequence`.
-    pub(crate) fn summary(self, sequence: Sequence) -> Option<Bytes> {
-        let numbers = [sequence.get(), self.count, self.sweep_due].map(u64::to_be_bytes);
-        (self.count > 0).then(|| [&[SUMMARY_VERSION], numbers.as_flattened()].concat().into())
-    }
-
-    /// Returns `None` unless the summary is from the entity's last write. Releases of akt that kept no
-    /// summary have added keys without updating it.
-    fn from_summary(mut summary: Bytes, sequence: Sequence) -> Option<Self> {
-        let is_current = summary.try_get_u8().ok()? == SUMMARY_VERSION
-            && summary.try_get_u64().ok()? == sequence.get();
-        is_current.then_some(Self {
-            count: summary.try_get_u64().ok()?,
-            sweep_due: summary.try_get_u64().ok()?,
-        })
-    }
-}
-
 impl Keys {
-    /// Returns the keys of an entity with `sequence` writes .
-    pub(crate) fn summarized(summary: Option<Bytes>, sequence: Sequence) -> Self {
+    /// Returns the keys of an entity with `sequence` writes.
+    pub(crate) fn after(sequence: Sequence) -> Self {
         let mut keys = Self::default();
         if sequence == Sequence::UNWRITTEN {
-            keys.counted(0);
-        } else {
-            keys.counter = summary.and_then(|summary| Counter::from_summary(summary, sequence));
+            keys.rest = Rest::Hashes(Vec::new());
         }
         keys
     }
 
-    /// Returns `None` until the keys in the store have been counted.
-    pub(crate) fn counter(&self) -> Option<Counter> {
-        self.counter
-    }
-
-    /// Makes the next step continue from `counter`. That is `None` if it precedes the first count.
-    pub(super) fn continue_from(&mut self, counter: Option<Counter>) {
-        self.counter = counter.or(self.counter);
-    }
-
-    /// Records how many keys a scan of the store has found. The scan does not see retired keys.
-    pub(super) fn counted_in_store(&mut self, count: u64) {
-        self.counted(count);
-        self.may_have_retired = true;
-    }
-
-    fn counted(&mut self, count: u64) {
-        self.counter = Some(Counter {
-            count,
-            sweep_due: 0,
-        });
-        if count == 0 {
-            self.rest = Rest::Hashes(Vec::new());
-        }
+    /// Counts a retry key that expires at `end`, and returns `true` if it needs a task that deletes it. A task
+    /// costs more than a few keys do, so the kind's sweep deletes those of a quiet entity.
+    pub(super) fn count_retry_key(&mut self, end: u64, is_swept: bool) -> bool {
+        let (count, last_task) = &mut self.retry_keys;
+        *count += 1;
+        (*count >= RETRY_KEYS_PER_TASK || !is_swept) && std::mem::replace(last_task, end) != end
     }
 
     pub(super) fn handler(&mut self, methods: &MethodTable, id: MethodId) -> Option<Arc<Handler>> {
@@ -195,7 +141,6 @@ impl Keys {
         self.known.get(&key.name).or_else(|| {
             let is_absent = match &self.rest {
                 Rest::Nothing => false,
-                Rest::Hashes(_) if self.may_have_retired && key.is_of_transaction() => false,
                 Rest::Hashes(hashes) => !hashes.contains(&xxh3_64(&key.name)),
             };
             is_absent.then_some(&Known::Absent)
@@ -328,7 +273,6 @@ impl std::hash::Hash for Keys {
     fn hash<H: std::hash::Hasher>(&self, hasher: &mut H) {
         // There is no `..`, so that a new field cannot be forgotten.
         let Self {
-            counter,
             known,
             rest,
             pinned,
@@ -336,10 +280,10 @@ impl std::hash::Hash for Keys {
             wanted,
             is_looking_up,
             handlers,
-            may_have_retired,
+            retry_keys,
         } = self;
         let known: std::collections::BTreeMap<_, _> = known.iter().collect();
-        (counter, known, rest, pinned, pinned_alias, wanted).hash(hasher);
-        (is_looking_up, handlers.len(), may_have_retired).hash(hasher);
+        (known, rest, pinned, pinned_alias, wanted).hash(hasher);
+        (is_looking_up, handlers.len(), retry_keys).hash(hasher);
     }
 }

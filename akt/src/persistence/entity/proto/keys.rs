@@ -14,18 +14,17 @@ use crate::actor::call::kind::CallKind;
 use crate::actor::step::StepNumber;
 use crate::actor::step::methods::{Handler, MethodTable};
 use crate::actor::{InboundCall, StoreError, StoreErrorKind};
-use crate::base::limits::{
-    IDEMPOTENCY_REPLY_BYTES, IDEMPOTENCY_SWEEP_DELAY, SAGA_FOREIGN_CALL_TIME,
-};
+use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
 use crate::persistence::jobs::expiry;
 use crate::persistence::keys::http_key;
 use crate::persistence::keys::key_scope::{KeyScope, Owner};
+use crate::persistence::keys::retry_keys::RetryKeys;
 use crate::persistence::records::digest::Digest;
-use crate::persistence::records::format::{SAGA_KEY_PREFIX, TRANSACTION_METHOD};
-use crate::persistence::records::key_record::{KeyRecord, Retention};
+use crate::persistence::records::format::TRANSACTION_METHOD;
+use crate::persistence::records::key_record::KeyRecord;
 #[cfg(feature = "saga")]
 use crate::persistence::records::record_kind::RecordKind;
-use crate::persistence::store::{EntityId, Record, millis, unavailable};
+use crate::persistence::store::{EntityId, Record, unavailable};
 
 /// An idempotency key of one handler.
 #[derive(Clone)]
@@ -187,14 +186,9 @@ impl Core {
     pub(crate) fn begin_lookup(&mut self) -> Lookup {
         Lookup {
             keys: self.keys.begin_lookup(),
-            needs_count: self.keys.counter().is_none(),
             task: self.tasks.wanted.clone(),
             last_step: self.steps.last_ended(),
         }
-    }
-
-    pub(crate) fn keys_counted(&mut self, count: u64) {
-        self.keys.counted_in_store(count);
     }
 
     pub(crate) fn end_lookup(&mut self, keys: Vec<Key>, found: Vec<Known>) {
@@ -202,36 +196,28 @@ impl Core {
         self.effects.wake_actor = true;
     }
 
-    /// Returns the earlier call with this key, unless the key is new or has expired.
-    pub(crate) fn earlier_call(
-        &self,
-        cx: &Context<'_>,
-        key: &Key,
-    ) -> Result<Option<Handled>, StoreError> {
+    /// Returns the earlier call with this key. A key counts for as long as it is stored.
+    pub(crate) fn earlier_call(&self, key: &Key) -> Result<Option<Handled>, StoreError> {
         for key in key.spellings() {
-            match (self.keys.get(key), self.keys.counter()) {
-                (Some(Known::Failed(error)), _) => return Err(error.clone().unwritten()),
-                (Some(Known::Absent), Some(_)) => {}
-                (Some(Known::Handled(call)), Some(counter)) => {
-                    if Retention::of(cx.options).keeps(&call.record, counter.count, cx.now)
-                        && let Some(earlier) = key.repeated(call)?
-                    {
+            match self.keys.get(key) {
+                Some(Known::Failed(error)) => return Err(error.clone().unwritten()),
+                Some(Known::Absent) => {}
+                Some(Known::Handled(call)) => {
+                    if let Some(earlier) = key.repeated(call)? {
                         return Ok(Some(earlier));
                     }
                 }
-                _ => return Err(unavailable("the idempotency key was not looked up")),
+                Some(Known::Wanted) | None => {
+                    return Err(unavailable("the idempotency key was not looked up"));
+                }
             }
         }
         Ok(None)
     }
 
     /// Like [`earlier_call`](Self::earlier_call), for the call that the running step handles.
-    pub(crate) fn admit_key(
-        &mut self,
-        cx: &Context<'_>,
-        key: &Key,
-    ) -> Result<Option<Handled>, StoreError> {
-        let earlier = self.earlier_call(cx, key);
+    pub(crate) fn admit_key(&mut self, key: &Key) -> Result<Option<Handled>, StoreError> {
+        let earlier = self.earlier_call(key);
         self.keys.consume(key);
         earlier
     }
@@ -251,32 +237,23 @@ impl Core {
         let Role::Own(owner) = key.role else {
             unreachable!("invariant: the last spelling of a key is the caller's own");
         };
-        let now = cx.now;
-        let retention = Retention::of(cx.options);
-        let mut counter = self.keys.counter().unwrap_or_default();
-        let mut time = now;
-        if key.text.starts_with(SAGA_KEY_PREFIX.as_bytes()) {
-            // The saga repeats its call for up to one period. The second allows for clock skew, and
-            // rounding lets one task delete many keys.
-            let period = millis(SAGA_FOREIGN_CALL_TIME);
-            time = (now + 2 * period).next_multiple_of(period);
-
-            let due = time.saturating_add(retention.ttl);
-            let task = expiry::key_task(cx.id, retention, due);
-            self.step.changes.put(task);
+        let end = RetryKeys::of(&key.text).map(|keys| keys.end(cx.now));
+        if let Some(end) = end
+            && self.keys.count_retry_key(end, cx.expires_keys)
+        {
+            self.step.changes.put(expiry::key_task(cx.id, end));
             self.effects.start_expiry = true;
         }
+
         let record = KeyRecord {
-            number: counter.count,
-            time: Some(time),
+            time: Some(end.unwrap_or(cx.now)),
             arguments,
-            retention: Some(retention),
             has_max_age: cx.expires_keys,
             reply,
+            had_large_reply: false,
             owner: Some(owner),
             precedes_rename: false,
         };
-        counter.count += 1;
         for record in key.records(cx.id, &record) {
             self.step.changes.put(record);
         }
@@ -286,27 +263,10 @@ impl Core {
             is_stored: false,
         };
         self.keys.insert(&key, call);
-        // The key that leaves the window now is no younger than this one, so it has expired by
-        // `now + ttl`. One task covers all keys that expire before it is due.
-        let delay = match retention.ttl {
-            0 => millis(IDEMPOTENCY_SWEEP_DELAY),
-            ttl => ttl + ttl.div_ceil(2),
-        };
-        // A task that is due later than a new one would be was written under a longer `ttl`.
-        let is_covered = (now + retention.ttl.max(1)..=now + delay).contains(&counter.sweep_due);
-        if counter.count > retention.window && !is_covered {
-            counter.sweep_due = now + delay;
-            let task = expiry::key_task(cx.id, retention, counter.sweep_due);
-            self.step.changes.put(task);
-            self.effects.start_expiry = true;
-        }
-        // A step that is rolled back must not use up a number, which would shorten the window.
-        self.step.counter = Some(counter);
     }
 
     /// Takes back the key that the running step has added, so that a retry runs the handler again.
     pub(crate) fn release_key(&mut self, key: &Key) {
-        self.step.counter = None;
         for name in key.stored().names() {
             self.keys.remove(&name);
             self.revert_call_record(&name);
@@ -328,14 +288,17 @@ impl Core {
             return;
         };
         call.running = None;
-        call.record.reply = reply
-            .filter(|reply| reply.len() <= IDEMPOTENCY_REPLY_BYTES)
-            .cloned();
-        if call.record.reply.is_some() {
-            let records: Vec<_> = key.records(id, &call.record).collect();
-            for record in records {
-                self.put_with_reply(step, record);
-            }
+        let Some(reply) = reply else {
+            return;
+        };
+        if reply.len() <= IDEMPOTENCY_REPLY_BYTES {
+            call.record.reply = Some(reply.clone());
+        } else {
+            call.record.had_large_reply = true;
+        }
+        let records: Vec<_> = key.records(id, &call.record).collect();
+        for record in records {
+            self.put_with_reply(step, record);
         }
     }
 }
@@ -343,8 +306,6 @@ impl Core {
 /// What must be read from the store before the next call can be opened.
 pub(crate) struct Lookup {
     pub(crate) keys: Vec<Key>,
-    /// The stored keys must be [counted](Core::keys_counted) first.
-    pub(crate) needs_count: bool,
     /// The name of a task's record, which is current once `last_step` is committed.
     pub(crate) task: Option<Bytes>,
     pub(crate) last_step: StepNumber,
@@ -354,7 +315,6 @@ pub(crate) struct Lookup {
 #[cfg(feature = "saga")]
 impl Core {
     pub(crate) fn discard_key(&mut self) {
-        self.step.counter = None;
         self.step.changes.revert_puts(|record| {
             let is_key = RecordKind::Key.matches(&record.name) && record.due.is_none();
             if is_key {

@@ -63,7 +63,6 @@ pub(crate) use self::chain::{Found, NewPart, PartEnd, dependent_abort, is_error}
 pub(crate) use self::changes::{Changes, write_size};
 pub(crate) use self::idle::IdleCore;
 use self::inbox::Inbox;
-use self::key_table::Counter;
 pub(crate) use self::key_table::{Handled, Keys, Known};
 pub(crate) use self::keys::{Key, Lookup, used_by_another_caller};
 pub(crate) use self::numbers::{Epoch, EventNumber, Sequence};
@@ -83,7 +82,7 @@ use super::fields::undo::Undo;
 use crate::actor::step::{Status, StepNumber, Undone};
 use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
-use crate::persistence::DurableOptions;
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, unavailable};
 
 #[derive(Default)]
@@ -156,7 +155,6 @@ enum Outcome {
 #[derive(Clone, Copy, Hash)]
 struct Counts {
     events: EventCounts,
-    counter: Option<Counter>,
 }
 
 /// What must follow an input.
@@ -178,7 +176,6 @@ pub(crate) struct Effects {
 /// The entity and the time, for the inputs that create or judge records.
 pub(crate) struct Context<'a> {
     pub(crate) id: &'a EntityId,
-    pub(crate) options: &'static DurableOptions,
     /// The kind's idempotency keys have a maximum age.
     pub(crate) expires_keys: bool,
     /// In Unix milliseconds.
@@ -249,6 +246,18 @@ impl Core {
         !is_locked
     }
 
+    /// A start hook that runs again after an abort has already made its durable sends in this activation, unless
+    /// it changes the state too.
+    fn drop_repeated_sends(&mut self) {
+        let changes = &mut self.step.changes;
+        if matches!(self.step.origin, StepOrigin::StartHook { is_rebuild: true })
+            && changes.snapshot().is_none()
+            && changes.events().is_empty()
+        {
+            changes.revert_puts(|record| RecordKind::Send.matches(&record.name));
+        }
+    }
+
     /// Follows [`close_step`](Self::close_step). Returns a part that must run beside the earlier ones.
     pub(crate) fn end_step(
         &mut self,
@@ -267,6 +276,7 @@ impl Core {
             return None;
         }
         self.add_encoded(encoded);
+        self.drop_repeated_sends();
         let Some(ending) = self.step.ending() else {
             self.settle(self.current(), Outcome::Merged);
             return None;
@@ -439,20 +449,17 @@ impl Core {
     fn counts(&self) -> Counts {
         Counts {
             events: self.events,
-            counter: self.keys.counter(),
         }
     }
 
     fn counts_after(&self, step: &Step) -> Counts {
         Counts {
             events: self.events.after(&step.changes),
-            counter: step.counter.or(self.keys.counter()),
         }
     }
 
     fn continue_from(&mut self, counts: Counts) {
         self.events = counts.events;
-        self.keys.continue_from(counts.counter);
     }
 
     /// Follows [`Status::Aborted`], and returns what undoes all aborted steps.

@@ -67,6 +67,8 @@ pub(crate) struct Submission {
     pub(crate) indexes: BTreeMap<&'static str, IndexChange>,
     /// The reminders that must still be compared with the stored ones.
     pub(crate) unsettled: BTreeMap<Bytes, KeepsTick>,
+    /// The write must also delete the stored reminders that it does not set.
+    pub(crate) cancels_reminders: bool,
 }
 
 impl Pipeline {
@@ -237,9 +239,6 @@ impl Core {
     ) -> Submission {
         let mut write = Box::new(self.row.empty_write(id.clone()));
         write.last_event = after.events.last.get();
-        write.summary = after
-            .counter
-            .and_then(|counter| counter.summary(self.row.sequence().next()));
         changes.into_submission(write, last_step)
     }
 }

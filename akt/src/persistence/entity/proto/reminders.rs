@@ -7,7 +7,7 @@
 //! A reminder whose schedule has ended has no due time. Unless it takes over the last tick of the same
 //! schedule, it becomes a deletion.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use bytes::Bytes;
@@ -21,6 +21,7 @@ use crate::actor::StoreError;
 use crate::base::catch_up::next_tick_millis;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::records::stored_call::{Repeat, StoredCall};
+use crate::persistence::records::task::{self, StoredTask};
 use crate::persistence::store::{Record, Write};
 
 /// How far the clock of the node that found a reminder due may be ahead of this node's.
@@ -33,6 +34,8 @@ pub(crate) enum KeepsTick {
     SameTiming,
     /// The old one was due by this time, when the start hook replaced it.
     DueBy(u64),
+    /// The new record is a task that the start hook starts. One of its type continues instead, and so does a result.
+    SameTask,
 }
 
 impl KeepsTick {
@@ -43,7 +46,13 @@ impl KeepsTick {
         let has_same_timing = old_call.repeat == new_call.repeat;
         let applies = match self {
             Self::SameTiming => has_same_timing,
-            Self::DueBy(time) => old.due.is_some_and(|due| due <= time),
+            // A call that has failed was due, and waits for its retry or for an operator.
+            Self::DueBy(time) => old_call.failures > 0 || old.due.is_some_and(|due| due <= time),
+            Self::SameTask => {
+                let kind = |call| StoredTask::from_call(call).ok().map(|task| task.kind);
+                let continues = old_call.result_of.is_some() || kind(&old_call) == kind(&new_call);
+                return continues.then(|| old.clone());
+            }
         };
         // The old record also counts the call's failures, on which its backoff depends.
         let is_unchanged = has_same_timing && old_call.is_same_call(&new_call);
@@ -100,6 +109,17 @@ impl ReminderChanges {
 }
 
 impl Submission {
+    /// Deletes the reminders among the `stored` records, unless the write names them.
+    pub(crate) fn cancel_reminders(&mut self, stored: Vec<Record>) {
+        let write = &mut self.write;
+        let put = write.put.iter().map(|record| &record.name);
+        let named: BTreeSet<Bytes> = put.chain(&write.delete).cloned().collect();
+        let canceled = stored.into_iter().filter(is_reminder).map(|it| it.name);
+        write
+            .delete
+            .extend(canceled.filter(|it| !named.contains(it)));
+    }
+
     /// Gives the unsettled reminders the due times of the `stored` ones that they continue.
     pub(crate) fn keep_ticks(&mut self, stored: &[Record]) {
         let unsettled = take(&mut self.unsettled);
@@ -121,7 +141,6 @@ impl Submission {
 }
 
 impl Core {
-    #[cfg(all(feature = "cluster", feature = "cron"))]
     pub(crate) fn is_starting(&self) -> bool {
         matches!(self.step.origin, StepOrigin::StartHook { .. })
     }
@@ -145,6 +164,22 @@ impl Core {
         }
     }
 
+    /// Cancels the reminders that earlier steps have set.
+    pub(crate) fn cancel_earlier_reminders(&mut self) {
+        if let Some(inbox) = self.inbox_for_change() {
+            inbox.forget_reminders();
+        }
+        self.cancel_next_tick();
+        self.step.changes.cancel_earlier_reminders();
+    }
+
+    /// Stores a task unless it is already stored.
+    pub(crate) fn ensure_task(&mut self, record: Result<Record, StoreError>) {
+        if let Some(record) = self.accept(record) {
+            self.put_reminder(record, Some(KeepsTick::SameTask));
+        }
+    }
+
     /// Cancels a reminder or a task in the running step.
     pub(crate) fn cancel_reminder(&mut self, name: Bytes) {
         self.tasks.forget(&name);
@@ -161,6 +196,7 @@ impl Core {
 
     pub(super) fn put_reminder(&mut self, new: Record, keeps_tick: Option<KeepsTick>) {
         let name = new.name.clone();
+        self.note_reminder_set(&name);
         let latest = [&self.step.changes, &self.pipeline.pending]
             .into_iter()
             .find(|changes| changes.affects(&name));
@@ -202,6 +238,13 @@ impl Core {
         }
         self.step.changes.still_due(record)
     }
+}
+
+/// Returns `false` for any other record, including a task and its result, which have the names of reminders.
+pub(super) fn is_reminder(record: &Record) -> bool {
+    RecordKind::Reminder.matches(&record.name)
+        && StoredCall::decode(&record.data)
+            .is_ok_and(|call| call.method != task::METHOD && call.result_of.is_none())
 }
 
 pub(super) fn has_ended(reminder: &Record) -> bool {

@@ -2,12 +2,13 @@
 
 use std::mem::take;
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use smallvec::SmallVec;
 
 use super::chain::Joined;
 use super::changes::Changes;
-use super::key_table::Counter;
 use super::numbers::EventNumber;
 use super::row::EventCounts;
 use super::stored_calls::DueCall;
@@ -33,8 +34,8 @@ pub(super) struct Step {
     call_changes: Option<Box<Changes>>,
     /// If the step deletes the state, the number of events that it had emitted by then.
     deleted_after: Option<usize>,
-    /// The entity's counter, if the step adds an idempotency key.
-    pub(super) counter: Option<Counter>,
+    /// The identities of the actors for which it holds a message.
+    told: BTreeSet<u64>,
     /// No other step may run until this one is written.
     pub(super) blocks_next: bool,
     pub(super) baseline: Baseline,
@@ -148,7 +149,7 @@ impl Step {
             changes,
             call_changes: None,
             deleted_after: None,
-            counter: None,
+            told,
             blocks_next: false,
             baseline,
             undone,
@@ -157,7 +158,7 @@ impl Step {
         else {
             return false;
         };
-        changes.is_empty() && baseline.is_empty() && !undone.is_settable()
+        changes.is_empty() && told.is_empty() && baseline.is_empty() && !undone.is_settable()
     }
 
     pub(super) fn transaction(&self) -> Option<&Joined> {
@@ -282,6 +283,14 @@ impl Core {
 
     pub(crate) fn delete_state(&mut self) {
         self.step.deleted_after = Some(self.step.changes.events().len());
+    }
+
+    pub(crate) fn note_told(&mut self, actor: u64) {
+        self.step.told.insert(actor);
+    }
+
+    pub(crate) fn has_told(&self, actor: u64) -> bool {
+        self.step.told.contains(&actor)
     }
 
     pub(crate) fn force_write(&mut self) {

@@ -29,6 +29,8 @@ pub(crate) struct DueCall {
     /// Why no handler took it.
     pub(crate) refusal: Option<String>,
     pub(crate) reply: ReplyUse,
+    /// It is a reminder that its own handler has set again.
+    is_set_again: bool,
 }
 
 /// What the running step has done with the reply to its stored call.
@@ -68,6 +70,7 @@ impl Core {
                 record: record.clone(),
                 refusal: None,
                 reply: ReplyUse::Held,
+                is_set_again: false,
             }));
         }
         Some(record)
@@ -77,6 +80,22 @@ impl Core {
         match &self.step.origin {
             StepOrigin::Stored(call) => Some(&call.record),
             _ => None,
+        }
+    }
+
+    pub(super) fn note_reminder_set(&mut self, name: &[u8]) {
+        if let StepOrigin::Stored(call) = &mut self.step.origin {
+            call.is_set_again |= call.record.name == name;
+        }
+    }
+
+    /// Cancels the next tick of the reminder that the running step handles, unless the handler has set it.
+    pub(super) fn cancel_next_tick(&mut self) {
+        if let StepOrigin::Stored(call) = &self.step.origin
+            && !call.is_set_again
+            && super::reminders::is_reminder(&call.record)
+        {
+            self.step.changes.delete(call.record.name.clone());
         }
     }
 

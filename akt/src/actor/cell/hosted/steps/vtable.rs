@@ -55,5 +55,9 @@ fn admit<P: Protocol>(message: &mut dyn AnyMessage, ticket: Option<&Ticket>) -> 
 
 fn may_fail<P: Protocol>(message: &mut dyn AnyMessage) -> bool {
     let message = downcast::<P>(message).as_mut();
-    message.is_some_and(|message| message.failing_reply().is_some())
+    message.is_some_and(|message| {
+        message
+            .failing_reply()
+            .is_some_and(|reply| reply.may_fail(|| true))
+    })
 }

@@ -330,7 +330,7 @@ impl World {
         } else {
             Activation::default()
         };
-        let keys = Keys::summarized(self.store.summary.clone(), Sequence::new(row.sequence));
+        let keys = Keys::after(Sequence::new(row.sequence));
         let node = &mut self.nodes[index];
         node.core
             .loaded(&row, None, EventNumber::default(), keys, 1);
@@ -367,9 +367,6 @@ impl World {
                 if !core.pin_key(self.key.clone()) {
                     let lookup = core.begin_lookup();
                     let stored = self.store.records.get(&self.key.name);
-                    if lookup.needs_count {
-                        core.keys_counted(stored.is_some().into());
-                    }
                     let call =
                         stored.map(|it| Handled::stored(KeyRecord::decode(&it.data).unwrap()));
                     core.end_lookup(
@@ -379,11 +376,10 @@ impl World {
                 }
                 let cx = Context {
                     id: &self.id,
-                    options: &DurableOptions::DEFAULT,
                     expires_keys: false,
                     now: 0,
                 };
-                if core.admit_key(&cx, &self.key).unwrap().is_some() {
+                if core.admit_key(&self.key).unwrap().is_some() {
                     return Call::Read;
                 }
                 core.add_key(&cx, self.key.clone(), None, Some("reply".into()));
