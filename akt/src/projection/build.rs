@@ -254,4 +254,16 @@ mod tests {
         build.insert_into(&mut written);
         assert_eq!(written, stored);
     }
+
+    #[test]
+    fn golden_build_of_a_part_loads() {
+        let bytes = [[64].as_slice(), &[0; 7], &[7], &[0; 7], &[8], &[0; 7], &[9]].concat();
+        let keys = (0x80..).zip(bytes).map(|(index, byte)| [index, byte]);
+        let mut stored: BTreeMap<_, _> = keys.map(|key| (u16::from_be_bytes(key), 0)).collect();
+        let build = Build {
+            part_keys: Some(PartKeys { id: 8, since: 9 }),
+            ..Build::new(Generation(7), false)
+        };
+        assert_eq!(Build::take_from(&mut stored), Some(build));
+    }
 }

@@ -270,3 +270,32 @@ impl<K, T> fmt::Debug for Feed<K, T> {
         f.debug_tuple("Feed").field(&self.kind).finish()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::projection::build::PartKeys;
+
+    #[test]
+    fn event_from_before_the_upgrade_of_a_part_keeps_its_key() {
+        let key = |millis| {
+            let suffix = KeySuffix {
+                generation: Generation(7),
+                part: Some(PartKeys { id: 8, since: 100 }),
+            };
+            let event = Event {
+                key: (),
+                value: (),
+                number: 1,
+                time: system_time(millis),
+                slice: 2,
+                position: 3,
+                kind_id: 4,
+                suffix,
+            };
+            event.idempotency_key()
+        };
+        assert_eq!(key(99), "0000000000000004-2-3-99-r7");
+        assert_eq!(key(100), "0000000000000004-2-3-100-r7-p8");
+    }
+}

@@ -16,6 +16,8 @@ mod eviction;
 mod extensions;
 mod handle;
 mod inspect;
+#[cfg(feature = "persistence")]
+pub(crate) mod keyed_call;
 mod measures;
 mod metering;
 mod names;

@@ -61,11 +61,13 @@ pub(crate) fn failure_inside<E: Wire>(error: &E) -> Option<Failure> {
     let enclosing = SEARCH.replace(Some(Search::default()));
     let mut encoded = AlignedBuffer::new().with_purpose(Purpose::Inspection);
     // A failure may have a field that cannot be serialized, and the reply's own encoding reports any other error.
-    let is_encoded = error.encode_named(None, &mut encoded).is_ok();
-    let mut failure = SEARCH.replace(enclosing)?.failure?;
-    // The text is logged, and may come from a field that logs must hide.
-    if is_encoded && super::named::has_redacted_field(encoded.as_slice()) {
-        core::any::type_name::<E>().clone_into(&mut failure.text);
+    drop(error.encode_named(None, &mut encoded));
+    let failure = SEARCH.replace(enclosing)?.failure?;
+    // The text is logged, and the cause may be in a field that logs must hide.
+    #[cfg(any(feature = "cluster", feature = "persistence"))]
+    if super::inspect::has_redacted_field(encoded.as_slice()) {
+        let shown = super::inspect::describe(encoded.as_slice());
+        return Some(Failure::with_text(failure.is_retryable, &shown));
     }
     Some(failure)
 }

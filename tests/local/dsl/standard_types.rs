@@ -360,20 +360,14 @@ async fn grain_takes_returns_and_stores_them() -> TestResult {
 
         let parse = |text: &str| soon(crawler.parse(text.into()).idempotency_key(text));
         assert_eq!(parse("7").await?, 7);
-        let error = parse("x").await.unwrap_err().into_handler()?;
-        assert_eq!(error.to_string(), "invalid digit found in string");
-        let error = soon(crawler.relay().idempotency_key("k"))
-            .await
-            .unwrap_err();
-        assert!(matches!(
-            error.handler(),
-            Some(CrawlError::Nested(AskError::Handler(_)))
-        ));
-        let error = soon(crawler.open().idempotency_key("k")).await.unwrap_err();
-        assert_eq!(
-            error.into_handler()?.kind(),
-            io::ErrorKind::PermissionDenied
+        let error = parse("x").await;
+        assert!(
+            matches!(error, Err(AskError::Internal(text)) if text.starts_with("invalid digit"))
         );
+        let error = soon(crawler.relay().idempotency_key("k")).await;
+        assert!(matches!(error, Err(AskError::Internal(text)) if text.contains("invalid digit")));
+        let error = soon(crawler.open().idempotency_key("k")).await;
+        assert!(matches!(error, Err(AskError::Internal(text)) if &*text == "permission denied"));
 
         // No later activation could load a value that does not parse.
         let unreadable = soon(add(Url("no scheme".into()))).await;

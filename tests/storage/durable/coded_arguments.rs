@@ -231,8 +231,8 @@ async fn skipped_field_or_untagged_variant_is_no_new_release() {
 /// A change to these hashes would make a retry after an upgrade look like other arguments.
 #[tokio::test(start_paused = true)]
 async fn key_record_formats() {
-    // The first format lacks the note of a key's owner, which has this size.
-    const NOTE_BYTES: usize = 20;
+    // The sizes of the records in the golden file of the first format.
+    const FIRST_SIZES: [usize; 3] = [162, 188, 178];
     let store = MemoryStore::new();
     let start = || {
         let builder = builder(store.clone()).system(|system| system.wall_clock_from(UNIX_EPOCH));
@@ -256,8 +256,8 @@ async fn key_record_formats() {
         .unwrap()
         .remove(0);
     let mut write = Write::new(id, row.epoch, row.sequence);
-    for mut record in records {
-        let (data, rest) = first.split_at(record.data.len() - NOTE_BYTES);
+    for (mut record, size) in records.into_iter().zip(FIRST_SIZES) {
+        let (data, rest) = first.split_at(size);
         record.data = data.into();
         write.put.push(record);
         first = rest;

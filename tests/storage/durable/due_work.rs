@@ -402,7 +402,10 @@ async fn encrypted_keys_expire_and_failed_calls_are_erased() {
     let payer = wallet("c");
     for key in 0..1100 {
         let call = payer.pay(wallet("d"), 0);
-        call.idempotency_key(key.to_string()).await.unwrap();
+        let prefix = if key < 1024 { "" } else { "akt.http/retry/" };
+        call.idempotency_key(format!("{prefix}{key}"))
+            .await
+            .unwrap();
     }
     let keys = async || {
         let id = entity("Wallet", "c");

@@ -9,10 +9,9 @@ use akt_tests::support::Seeded;
 use crate::durable::fixtures::*;
 
 const SHOPS: u64 = 3;
-const WINDOW: usize = 4;
 const STEPS: u64 = 250;
 
-/// Longer than a key's time limit and a reminder's delay. All other time in a run adds up to less.
+/// Longer than a reminder's delay. All other time in a run adds up to less.
 const OUTAGE: u64 = 2 * 3600;
 
 /// What both releases store.
@@ -218,7 +217,6 @@ impl Observed {
 struct Handled {
     key: u64,
     reply: u64,
-    outages: u64,
 }
 
 #[derive(Default)]
@@ -235,10 +233,7 @@ struct Model {
 impl Model {
     fn call(&mut self, call: &Request) -> Option<u64> {
         let handled = self.handled.entry(call.shop).or_default();
-        let mut latest = handled.iter().rev().enumerate();
-        if let Some((age, earlier)) = latest.find(|(_, earlier)| earlier.key == call.key)
-            && (age < WINDOW || earlier.outages == self.outages)
-        {
+        if let Some(earlier) = handled.iter().find(|earlier| earlier.key == call.key) {
             return Some(earlier.reply);
         }
         let books = &mut self.expected.books;
@@ -269,7 +264,6 @@ impl Model {
         handled.push(Handled {
             key: call.key,
             reply,
-            outages: self.outages,
         });
         Some(reply)
     }

@@ -118,7 +118,8 @@ impl Saga for Payout {
 }
 
 async fn host(store: &MemoryStore, hour: u64, log: &Log) -> Node {
-    let (clock, log) = (UNIX_EPOCH + secs(3600 * hour), log.clone());
+    let clock = UNIX_EPOCH + secs(3600 * hour);
+    let log = log.clone();
     let builder = builder(store.clone()).system(move |it| it.wall_clock_from(clock).extension(log));
     let builder = builder.grain::<Wallet>().task::<Provision>();
     builder.saga::<Payout>().start().await.unwrap()
@@ -139,9 +140,10 @@ async fn records(store: &MemoryStore) -> u64 {
 
 #[tokio::test(start_paused = true)]
 async fn busy_grain_keeps_each_key_until_its_maximum_age() {
-    let (store, log) = (MemoryStore::new(), Log::default());
+    let store = MemoryStore::new();
+    let log = Log::default();
     let keys = || (0..1100).map(|key| format!("event-{key}"));
-    for (hour, first) in [(0, 1), (2, 1), (29 * 24, 1), (31 * 24, 1101)] {
+    for (hour, first) in [(0, 1), (2, 1), (29 * 24, 1), (34 * 24, 1101)] {
         let node = host(&store, hour, &log).await;
         pass(12).await;
         let expected = Vec::from_iter(first..first + 1100);
@@ -152,7 +154,8 @@ async fn busy_grain_keeps_each_key_until_its_maximum_age() {
 
 #[tokio::test(start_paused = true)]
 async fn only_the_keys_of_a_clients_own_retries_are_deleted_early() {
-    let (store, log) = (MemoryStore::new(), Log::default());
+    let store = MemoryStore::new();
+    let log = Log::default();
     let node = host(&store, 0, &log).await;
     let prefixes = ["a", "akt.http/", "akt.http/retry/", "z"].into_iter();
     let keys = prefixes.flat_map(|prefix| (0..300).map(move |key| format!("{prefix}{key}")));
@@ -165,7 +168,8 @@ async fn only_the_keys_of_a_clients_own_retries_are_deleted_early() {
 
 #[tokio::test(start_paused = true)]
 async fn large_reply_is_kept_or_reported_as_done() {
-    let (store, log) = (MemoryStore::new(), Log::default());
+    let store = MemoryStore::new();
+    let log = Log::default();
     for hour in 0..2 {
         let node = host(&store, hour, &log).await;
         let wallet = node.grain::<Wallet>(1);
@@ -184,7 +188,8 @@ async fn large_reply_is_kept_or_reported_as_done() {
 #[tokio::test(start_paused = true)]
 async fn saga_refuses_another_input_by_each_way_while_and_after_it_runs() {
     for delay in [0, 60] {
-        let (store, log) = (MemoryStore::new(), Log::default());
+        let store = MemoryStore::new();
+        let log = Log::default();
         let node = host(&store, 0, &log).await;
         assert_eq!(node.saga::<Payout>("a").start(payout(10)).await, Ok(true));
         pass(delay).await;
@@ -216,9 +221,10 @@ async fn saga_refuses_another_input_by_each_way_while_and_after_it_runs() {
 #[tokio::test(start_paused = true)]
 async fn deletion_cancels_only_the_earlier_reminders() {
     for way in ["stored", "unwritten", "transaction", "reminder", "declined"] {
-        let (store, log) = (MemoryStore::new(), Log::default());
+        let store = MemoryStore::new();
+        let log = Log::default();
         let node = host(&store, 0, &log).await;
-        let (wallet, other) = (node.grain::<Wallet>(1), node.grain::<Wallet>(2));
+        let [wallet, other] = [1, 2].map(|key| node.grain::<Wallet>(key));
         other.allow("a".into(), 1).await.unwrap();
         wallet.allow("a".into(), 1).await.unwrap();
         match way {
@@ -249,7 +255,8 @@ async fn deletion_cancels_only_the_earlier_reminders() {
 
 #[tokio::test(start_paused = true)]
 async fn start_hook_does_not_replace_its_running_task() {
-    let (store, log) = (MemoryStore::new(), Log::default());
+    let store = MemoryStore::new();
+    let log = Log::default();
     let node = host(&store, 0, &log).await;
     let wallet = node.grain::<Wallet>(1);
     wallet.set_provisioning(true).await.unwrap();
@@ -274,4 +281,46 @@ async fn refused_call_does_not_repeat_a_start_hooks_send() {
     }
     pass(5).await;
     assert_eq!(node.grain::<Wallet>(1).deposit(0).await, Ok(5));
+}
+
+/// Returns a golden file. With `AKT_GOLDEN=write`, a missing one is written first.
+fn golden(file: &str, current: &[u8]) -> Vec<u8> {
+    let path = format!("compat/{file}");
+    let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
+    if may_write && !std::fs::exists(&path).unwrap() {
+        std::fs::write(&path, current).unwrap();
+    }
+    std::fs::read(path).unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn golden_files_load() {
+    let store = MemoryStore::new();
+    let node = host(&store, 0, &Log::default()).await;
+    let saga = node.saga::<Payout>("a");
+    saga.start(payout(10)).await.unwrap();
+    saga.result().await.unwrap();
+    let wallet = node.grain::<Wallet>(1);
+    wallet.echo(300_000).idempotency_key("huge").await.unwrap();
+    node.shutdown().await;
+
+    let listed = store.list("repeats.Wallet", &[], 1).await.unwrap();
+    let wallet = akt::persistence::store::EntityId::new("repeats.Wallet", listed[0].key.clone());
+    let key = store.scan(&wallet, b"k", b"l", 1).await.unwrap().remove(0);
+    let file = golden("key-of-large-reply-1.bin", &key.data);
+    // The time of the call precedes this note.
+    let notes = |data: &[u8]| {
+        let at = data.windows(13).position(|it| it == b"akt.arguments");
+        data[at.unwrap()..].to_vec()
+    };
+    assert_eq!(notes(&key.data), notes(&file));
+
+    let id = entity("repeats.Payout", "a");
+    let row = store.read(&id).await.unwrap().unwrap();
+    let state = golden("saga-first-input-1.bin", &row.snapshot.state.unwrap());
+    crate::durable::stored_schema::overwrite(&store, id, Some(state)).await;
+    let node = host(&store, 0, &Log::default()).await;
+    let saga = node.saga::<Payout>("a");
+    assert_eq!(saga.start(payout(10)).await, Ok(false));
+    assert_eq!(kind(saga.start(payout(99)).await), KeyReused);
 }

@@ -176,7 +176,10 @@ async fn key_outlasts_expiry_and_is_deleted_later() {
     pass(60).await;
     assert_eq!(pay_both(&node, 0, 30).await, paid_once());
     assert_eq!(node.grain::<Purse>(1).paid().await, Ok(0));
-    tokio::time::advance(secs(73 * 3600)).await;
+    tokio::time::advance(secs(29 * 24 * 3600)).await;
+    pass(20).await;
+    assert_eq!(pay_both(&node, 0, 30).await, paid_once());
+    tokio::time::advance(secs(25 * 3600)).await;
     pass(20).await;
     assert_eq!(
         pay_both(&node, 0, 1).await,

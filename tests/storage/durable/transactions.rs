@@ -505,7 +505,7 @@ async fn unsupported_calls_are_refused_without_effect() {
     let asking = node.transaction((a.add(1), b.ask(third.clone())));
     unsupported(asking.await, "cannot await an ask");
     let large = node
-        .transaction((a.add(1), b.text(20_000)))
+        .transaction((a.add(1), b.text(200_000)))
         .idempotency_key("k");
     unsupported(large.await, "too large");
     let empty = node.transaction(a.add(1)).idempotency_key("").await;

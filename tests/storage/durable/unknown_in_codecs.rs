@@ -212,7 +212,10 @@ async fn dropped_or_aliased_field_inside_a_codec_refuses_nothing() {
         assert_eq!(notes(&store, codec).await, [0, 0, 0], "{codec:?}");
 
         let store = filled_store(codec).await;
-        let change = |it: &mut aliased::Order| (it.lines[0].id, it.remark) = (4, 1);
+        let change = |it: &mut aliased::Order| {
+            it.lines[0].id = 4;
+            it.remark = 1;
+        };
         let written = aliased::edit(&store, codec, change).await.unwrap();
         assert_eq!((written.remark, written.lines[0].remark), (1, 11));
         assert_eq!(aliased::edit(&store, codec, |_| ()).await, Some(written));

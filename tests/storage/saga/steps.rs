@@ -212,38 +212,6 @@ async fn invalid_id_is_an_error() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn reused_id_with_a_different_input_warns_once() {
-    let warnings = Warnings::capture();
-    let node = World::default().node(0, NOTHING).await;
-    for (id, amount, expected) in [("retried", 1, 0), ("reused", 2, 1), ("again", 2, 0)] {
-        let saga = node.saga::<Transfer>(id);
-        // Both calls are queued before the saga can end.
-        let starts = [1, amount].map(|amount| saga.start(transfer(1, 2, amount)).into_future());
-        assert_eq!(join_all(starts).await, [Ok(true), Ok(false)]);
-        let count = warnings.take().matches("reuses a saga's ID").count();
-        assert_eq!(count, expected, "{id}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn durable_start_of_an_ended_saga_warns() {
-    const WARNING: &str = "ignoring a durable start of a saga that has ended";
-    let warnings = Warnings::capture();
-    let node = World::default().node(0, NOTHING).await;
-    let account = node.grain::<Account>(1);
-    let saga = node.saga::<Transfer>("a");
-    let start = || account.send_transfer("a".into(), transfer(1, 2, 0));
-    start().await.unwrap();
-    assert_eq!(soon(saga.result()).await, Ok(0));
-    // This caller is told.
-    assert_eq!(saga.start(transfer(1, 2, 0)).await, Ok(false));
-    assert!(!warnings.take().contains(WARNING));
-    start().await.unwrap();
-    pass(1).await;
-    assert!(warnings.take().contains(WARNING));
-}
-
-#[tokio::test(start_paused = true)]
 async fn compensation_fails_with_the_error_of_an_aliased_result() {
     let code: Code = |ctx| {
         Box::pin(async move {

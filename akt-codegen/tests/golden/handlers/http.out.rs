@@ -233,6 +233,13 @@ const _: () = {
             }
         }
         #[inline]
+        fn replies_with_stream(&self) -> ::core::primitive::bool {
+            match self {
+                __AccountProtocol::Watch { __reply, .. } => true,
+                _ => false,
+            }
+        }
+        #[inline]
         fn defer(
             self,
             __target: &::akt::__private::ActorRef<Self>,

@@ -317,6 +317,13 @@ const _: () = {
             }
         }
         #[inline]
+        fn is_idempotent(&self) -> ::core::primitive::bool {
+            match self {
+                __DeskProtocol::Add { __reply, .. } => true,
+                _ => false,
+            }
+        }
+        #[inline]
         fn defer(
             self,
             __target: &::akt::__private::ActorRef<Self>,

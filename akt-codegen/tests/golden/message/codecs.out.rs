@@ -9,7 +9,7 @@ impl ::akt::__private::Coded for Note {
     );
     type Codec = ::akt::__private::Probed<
         ::akt::__private::Json,
-        { ::akt::__private::probe!(HAS_EQ, Note) },
+        { ::akt::__private::compared_by!(Note) },
         true,
     >;
 }
@@ -147,7 +147,11 @@ const _: () = {
         ::akt::__private::RequiresSchema<u32>,
         ::akt::__private::RequiresSchema<
             <T as ::akt::__private::ViaCodec<
-                ::akt::__private::Probed<::akt::__private::Json, false, false>,
+                ::akt::__private::Probed<
+                    ::akt::__private::Json,
+                    { ::akt::__private::BY_NOTHING },
+                    false,
+                >,
             >>::Sent,
         >,
     )
@@ -194,7 +198,7 @@ const _: () = {
         #[rkyv(
             with = <T
             as::akt::__private::ViaCodec<::akt::__private::Probed<::akt::__private::Json,
-            false,
+            {::akt::__private::BY_NOTHING},
             false>>>::Writer<::akt::__private::Directly<true>>
         )]
         value: T,
@@ -273,7 +277,7 @@ where
                                 <T as ::akt::__private::ViaCodec<
                                     ::akt::__private::Probed<
                                         ::akt::__private::Json,
-                                        false,
+                                        { ::akt::__private::BY_NOTHING },
                                         false,
                                     >,
                                 >>::Sent,
@@ -305,7 +309,7 @@ where
                                 <T as ::akt::__private::ViaCodec<
                                     ::akt::__private::Probed<
                                         ::akt::__private::Json,
-                                        false,
+                                        { ::akt::__private::BY_NOTHING },
                                         false,
                                     >,
                                 >>::Writer<::akt::__private::Directly<true>>,
@@ -334,7 +338,7 @@ where
                         <T as ::akt::__private::ViaCodec<
                             ::akt::__private::Probed<
                                 ::akt::__private::Json,
-                                false,
+                                { ::akt::__private::BY_NOTHING },
                                 false,
                             >,
                         >>::Writer<::akt::__private::Directly<true>>,

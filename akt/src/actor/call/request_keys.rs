@@ -9,10 +9,10 @@ use parking_lot::Mutex;
 use super::kind::CallKey;
 use crate::actor::reply::Handover;
 use crate::actor::{AnyRef, AskFault, InboundCall, ReplySink};
-use crate::wire::{AlignedBuffer, EncodeError};
+use crate::wire::{AlignedBuffer, EncodeError, KindId};
 
-/// The hash of a grain's kind and key, and a method's name.
-type Callee = (u64, &'static str);
+/// A grain's kind and key, and a method's name. A transaction has no grain.
+type Callee = (Option<(KindId, Vec<u8>)>, &'static str);
 
 /// The keys of one request.
 pub(crate) struct RequestKeys {
@@ -44,13 +44,13 @@ impl RequestKeys {
 
     /// Returns the key of a transaction. Its grains and handlers are part of what is stored.
     pub(crate) fn for_transaction(&self) -> Bytes {
-        self.numbered(self.next((0, "transaction"), &Bytes::new()))
+        self.numbered(self.next((None, "transaction"), &Bytes::new()))
             .text
     }
 
     /// Returns the key of `call`, and watches its reply.
     pub(crate) fn for_call(self: Arc<Self>, callee: Callee, call: &mut InboundCall) -> CallKey {
-        let number = self.next(callee, &call.body);
+        let number = self.next(callee.clone(), &call.body);
         let key = self.numbered(number);
         if let Some(caller) = call.sink.take() {
             call.sink = Some(Box::new(NumberedSink {

@@ -174,7 +174,7 @@ impl ClientTarget {
     fn prepare<P: WireProtocol + Send>(&self, message: P) -> Result<P, Unsent<P>> {
         #[cfg(feature = "http")]
         if self.is_durable {
-            return crate::persistence::keys::keyed::with_request_key(message, self);
+            return crate::system::keyed_call::with_request_key(message, self);
         }
         Ok(message)
     }

@@ -53,7 +53,7 @@ impl<G: Callee> GrainTarget<G> {
         }
         #[cfg(feature = "http")]
         if G::IS_DURABLE {
-            return crate::persistence::keys::keyed::with_request_key(message, self);
+            return crate::system::keyed_call::with_request_key(message, self);
         }
         Ok(message)
     }

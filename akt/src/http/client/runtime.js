@@ -16,6 +16,7 @@ export class AktError extends Error {
     }
 }
 const CALL_TIMEOUT = 30_000;
+const RETRY_KEY_TIME = 1_800_000;
 const MAX_TIMER = 2 ** 31 - 1;
 const FIRST_BACKOFF = 200;
 const MAX_BACKOFF = 3_000;
@@ -69,9 +70,14 @@ function backoff(failures) {
 function randomKey() {
     return Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("-");
 }
+function hasRetryKey(repeat, options) {
+    return repeat === "with-key" && options.idempotencyKey === undefined && (options.timeout ?? 0) <= RETRY_KEY_TIME;
+}
 function keyOf(repeat, options) {
     if (options.idempotencyKey === null)
         return undefined;
+    if (hasRetryKey(repeat, options))
+        return `akt-retry-${randomKey()}`;
     return options.idempotencyKey ?? (repeat === "with-key" ? randomKey() : undefined);
 }
 function notify(callback) {
@@ -921,7 +927,13 @@ class Session {
                 reason = `the call timed out; last error: ${problem.detail ?? problem.title}`;
                 retrier.retry(message);
             };
-            const retrier = new Retrier(() => send(receive));
+            const lastAttempt = hasRetryKey(route.repeat, options) ? Date.now() + RETRY_KEY_TIME : Infinity;
+            const retrier = new Retrier(() => {
+                if (Date.now() <= lastAttempt)
+                    return send(receive);
+                const timer = setTimeout(expire, 0);
+                return { isSent: false, cancel: () => clearTimeout(timer) };
+            });
             let deadline = setTimeout(expire, timeout);
             this.pending.add(fail);
             options.signal?.addEventListener("abort", abort);

@@ -7,19 +7,14 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::actor::call::caller_scope::{NotACall, NotSentUseScope};
-use crate::actor::call::kind::{CallKey, CallKind};
-use crate::actor::call::origin::Origin;
-use crate::actor::cell::services::HomeServices;
+use crate::actor::call::kind::CallKey;
 use crate::actor::refs::target::{Activations, DefaultTimeout, OptionsSource};
-use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
-    ActorPath, ActorRef, AnyRef, Ask, AskError, Call, InboundCall, RefTarget, Remoting, Reply,
-    SendFault, StopKind, TellError, TimedAsk, Unsent, Waiting, WireProtocol,
+    ActorPath, ActorRef, AnyRef, Ask, AskError, Call, RefTarget, Reply, SendFault, StopKind,
+    TellError, TimedAsk, Unsent, Waiting, WireProtocol,
 };
-use crate::dispatch::Home;
 use crate::persistence::records::format::check_idempotency_key;
-use crate::system::ActorSystem;
-use crate::wire::Encoding;
+use crate::system::keyed_call::serialize;
 
 impl<P: WireProtocol + Send, T, E> Call<'_, P, T, E> {
     /// Makes the call safe to retry: a durable actor runs the handler once per key, and a repeated
@@ -133,56 +128,6 @@ impl<P: WireProtocol> Keyed<P> {
         }
         serialize(message, self.actor.home(), |_| self.key.clone())
     }
-}
-
-fn serialize<P: WireProtocol>(
-    message: P,
-    home: Option<Arc<Home>>,
-    key_of: impl FnOnce(&mut InboundCall) -> CallKey,
-) -> Result<P, Unsent<P>> {
-    let message = match message.into_inbound() {
-        // A full mailbox has returned the serialized call.
-        Ok(call) => return Ok(P::from_inbound(call)),
-        Err(message) => message,
-    };
-    if !<P::Remoting as Remoting>::REMOTE {
-        let fault = SendFault::NotRemote;
-        return Err(Unsent { fault, message });
-    }
-    let mut loopback = Loopback::new(Encoding::Named).allow_private(true);
-    match home.and_then(|home| ActorSystem::of_services(HomeServices::of(&home).as_any())) {
-        Some(system) => system.enter(|| message.encode(&mut loopback))?,
-        None => message.encode(&mut loopback)?,
-    }
-    let mut call = loopback.into_call().with_origin(Origin::current());
-    let key = key_of(&mut call);
-    call.set_kind(CallKind::Keyed(Box::new(key)));
-    Ok(P::from_inbound(Box::new(call)))
-}
-
-/// Gives a call to the durable grain `target` a key, if a hand-written route makes it for a request that has one.
-#[cfg(feature = "http")]
-#[inline]
-pub(crate) fn with_request_key<P: WireProtocol>(
-    message: P,
-    target: &dyn RefTarget<P>,
-) -> Result<P, Unsent<P>> {
-    use crate::actor::refs::address::Address;
-
-    let Some(keys) = crate::actor::call::message_context::request_keys() else {
-        return Ok(message);
-    };
-    let needs_key = !message.is_idempotent() && !message.only_reads();
-    let can_have_key =
-        !message.is_special() && !message.is_local_only() && !message.replies_with_stream();
-    let (true, Some(Address::Grain { kind, key })) = (needs_key && can_have_key, target.address())
-    else {
-        return Ok(message);
-    };
-
-    let callee = (crate::remote::hash_of(kind, &key), message.method());
-    let home = target.home().and_then(|home| home.downcast().ok());
-    serialize(message, home, |call| keys.for_call(callee, call))
 }
 
 impl<P: WireProtocol + Send> RefTarget<P> for Keyed<P> {

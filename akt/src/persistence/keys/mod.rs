@@ -3,7 +3,7 @@
 pub(crate) mod http_key;
 pub(super) mod key_scan;
 pub(crate) mod key_scope;
-pub(crate) mod keyed;
+pub(super) mod keyed;
 pub(crate) mod renamed_keys;
 pub(super) mod retired_key;
 pub(crate) mod retry_keys;

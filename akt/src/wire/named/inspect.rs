@@ -7,7 +7,6 @@ use core::fmt::Write;
 use core::time::Duration;
 use std::collections::BTreeSet;
 
-pub(crate) use super::names::has_redacted_field;
 use super::names::{REDACTED, agree, meet, present};
 use super::set_arguments::SET_ARGUMENTS;
 use super::value::{Cursor, write_count};
@@ -140,6 +139,12 @@ pub(crate) fn scalar(value: &[u8]) -> Option<String> {
         Tag::Text => cursor.text().map(str::to_owned),
         _ => None,
     }
+}
+
+/// Returns `true` if the value may have a redacted field at any depth.
+pub(crate) fn has_redacted_field(value: &[u8]) -> bool {
+    let marker = REDACTED.as_bytes();
+    value.windows(marker.len()).any(|window| window == marker)
 }
 
 /// Formats a value for a log, much as `Debug` would, but without its redacted fields.

@@ -59,7 +59,6 @@ pub(crate) use marks::Unmarked;
 pub(crate) use marks::equal_but_for_marks;
 #[cfg(feature = "http")]
 pub(crate) use marks::with_marks_of;
-pub(super) use names::has_redacted_field;
 pub use part::{Part, Storable, part_by, part_of, stored_part_of};
 pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};

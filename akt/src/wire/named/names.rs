@@ -67,9 +67,3 @@ pub(super) fn meet(one: &str, other: &str) -> bool {
     one.split(OR)
         .any(|name| other.split(OR).any(|other| other == name))
 }
-
-/// Returns `true` if the value may have a redacted field at any depth.
-pub(crate) fn has_redacted_field(value: &[u8]) -> bool {
-    let marker = REDACTED.as_bytes();
-    value.windows(marker.len()).any(|window| window == marker)
-}

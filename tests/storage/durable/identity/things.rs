@@ -384,14 +384,14 @@ async fn exercise_actor(thing: Thing, node: &Node, form: Form, amount: u64) -> R
 }
 
 async fn saga_result(node: &Node, form: Form, amount: u64) -> u64 {
-    // A saga that exists ignores the new input.
+    // A saga that exists refuses the new input.
     if form == Form::Fixed {
         let saga = node.saga::<FixedPayment>("a");
-        saga.start(FixedPayment { amount }).await.unwrap();
+        drop(saga.start(FixedPayment { amount }).await);
         return saga.result().await.unwrap();
     }
     let saga = node.saga::<Transfer>("a");
-    saga.start(Transfer { amount }).await.unwrap();
+    drop(saga.start(Transfer { amount }).await);
     saga.result().await.unwrap()
 }
 

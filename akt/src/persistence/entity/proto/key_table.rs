@@ -49,9 +49,9 @@ impl From<Keys> for IdleKeys {
     fn from(keys: Keys) -> Self {
         // Every use of a key registers its handler first.
         match &keys.rest {
-            _ if !keys.handlers.is_empty() => Self::Some(Box::new(keys)),
-            Rest::Nothing => Self::Unread,
-            Rest::Hashes(_) => Self::None,
+            Rest::Nothing if keys.handlers.is_empty() && keys.known.is_empty() => Self::Unread,
+            Rest::Hashes(hashes) if keys.handlers.is_empty() && hashes.is_empty() => Self::None,
+            _ => Self::Some(Box::new(keys)),
         }
     }
 }
