@@ -566,7 +566,7 @@ impl<E> AskError<E> {
             Self::Store(error) => write!(f, "{error}"),
             Self::Unavailable(why) => write!(f, "the handler cannot do this now; retry later: {why}"),
             Self::Internal(why) => write!(f, "the handler failed: {why}"),
-            Self::Refused(why) => write!(f, "the other node refused the call: {why}"),
+            Self::Refused(why) => write!(f, "the call was refused: {why}"),
             Self::Rejected(state) => write!(
                 f,
                 "the actor does not handle this message in state `{state}`; retry after the state \
