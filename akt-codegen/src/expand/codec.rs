@@ -112,9 +112,19 @@ pub(crate) fn traits(coded: &Coded<'_>) -> TokenStream {
 }
 
 /// Returns the body of `Schema::describe`, and the other `Schema` methods. `put` ends with `after_put`.
-pub(crate) fn functions(akt: &TokenStream, after_put: &TokenStream) -> (TokenStream, TokenStream) {
+pub(crate) fn functions(
+    akt: &TokenStream,
+    after_put: &TokenStream,
+    dropped: &[syn::LitStr],
+) -> (TokenStream, TokenStream) {
+    let names = (!dropped.is_empty()).then(|| quote!(&[#(#dropped),*]));
+    let annotate = names.iter();
+    let discard = names.iter();
     (
-        quote!(#akt::describe_coded::<Self>(__schema);),
+        quote! {
+            #akt::describe_coded::<Self>(__schema);
+            #(__schema.annotate_dropped(#annotate);)*
+        },
         quote! {
             fn put(&self, __out: &mut #akt::NamedWriter<'_>) {
                 #akt::put_coded(self, __out);
@@ -123,6 +133,7 @@ pub(crate) fn functions(akt: &TokenStream, after_put: &TokenStream) -> (TokenStr
             fn take(
                 __input: &mut #akt::NamedReader<'_>,
             ) -> ::core::result::Result<Self, #akt::NamedError> {
+                #(__input.discard_in_codec(#discard);)*
                 #akt::take_coded(__input)
             }
         },

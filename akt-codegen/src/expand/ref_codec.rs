@@ -46,7 +46,7 @@ pub(crate) fn of_reference(
         codec,
     });
     let (declared, _, clause) = generics::split(&generics::sendable(&generics));
-    let (described, functions) = codec::functions(akt, &TokenStream::new());
+    let (described, functions) = codec::functions(akt, &TokenStream::new(), &[]);
     quote! {
         #traits
         #conditions

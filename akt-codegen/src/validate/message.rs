@@ -115,7 +115,6 @@ fn codec_has_no_evolution(model: &Message, diagnostics: &mut Diagnostics) {
     }
     let declared = model.version.is_some()
         || model.from.is_some()
-        || !model.dropped.is_empty()
         || model
             .fields()
             .iter()

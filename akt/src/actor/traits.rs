@@ -220,6 +220,18 @@ pub trait Protocol: Sized + 'static {
         false
     }
 
+    /// Returns `true` if the message's handler takes `&self`, waits, and can reach other actors through its context.
+    #[doc(hidden)]
+    fn reads_with_context(&self) -> bool {
+        false
+    }
+
+    /// Returns `true` if the message's handler is marked `commit_on_error`.
+    #[doc(hidden)]
+    fn commits_on_error(&self) -> bool {
+        false
+    }
+
     /// Returns `true` if the message's handler is marked `idempotent`.
     #[doc(hidden)]
     fn is_idempotent(&self) -> bool {

@@ -59,5 +59,8 @@ pub(crate) fn with_request_key<P: WireProtocol>(
 
     let callee = (Some((kind, key)), message.method());
     let home = target.home().and_then(|home| home.downcast().ok());
-    serialize(message, home, |call| keys.for_call(callee, call))
+    serialize(message, home, |call| match call.sink {
+        Some(_) => keys.for_ask(callee, call.body.clone()),
+        None => keys.for_tell(callee, &call.body),
+    })
 }

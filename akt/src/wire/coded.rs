@@ -15,6 +15,7 @@ use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Deserialize, Place, Portable};
 
 use crate::wire::contents::comparable;
+use crate::wire::differences;
 use crate::wire::document::Structure;
 use crate::wire::{
     CodedOrder, EncodeError, NamedError, NamedReader, NamedWriter, Purpose, ReadBack, SchemaWriter,
@@ -282,7 +283,24 @@ impl<T: Coded, D: Fallible<Error: Source> + ?Sized> Deserialize<T, D> for Archiv
 pub(super) fn deserialize_by<C: MessageCodec<T>, T, E: Source>(
     archived: &ArchivedCoded,
 ) -> Result<T, E> {
-    C::decode(archived.bytes.as_slice()).map_err(|error| E::new(CodecFailure(error)))
+    decode_noting_ignored::<C, T>(archived.bytes.as_slice())
+        .map_err(|error| E::new(CodecFailure(error)))
+}
+
+fn decode_noting_ignored<C: MessageCodec<T>, T>(bytes: &[u8]) -> Result<T, CodecError> {
+    let value = C::decode(bytes)?;
+    if let Some(structure) = C::STRUCTURE
+        && differences::is_searching_codecs()
+        && let Ok(known) = written::<C, T>(&value)
+    {
+        differences::note_ignored(structure.ignored_set_fields(bytes, &known, meaning::<C, T>));
+    }
+    Ok(value)
+}
+
+fn meaning<C: MessageCodec<T>, T>(bytes: &[u8]) -> Option<Vec<u8>> {
+    let value = C::decode(bytes).ok()?;
+    Some(comparable(|out| drop(C::put_comparable(&value, out))))
 }
 
 /// `Schema::describe` of a type with a codec.
@@ -384,6 +402,17 @@ pub(super) fn unwritten<T>(codec: &str, field: &str) -> CodecError {
     reason.into()
 }
 
+/// The refusal of a `T` whose fields serde hides, and that cannot be compared.
+#[cold]
+pub(super) fn incomparable<T>(codec: &str) -> CodecError {
+    let name = core::any::type_name::<T>();
+    let reason = format!(
+        "akt cannot tell whether the {codec} codec writes all of this `{name}`, because it uses `flatten`, \
+         `untagged` or `tag`; derive `PartialEq` or `Debug`, and name the type without a type parameter"
+    );
+    reason.into()
+}
+
 #[cold]
 fn unreadable(type_name: &str, codec: &str, error: &CodecError) -> CodecError {
     format!("the {codec} codec cannot read this `{type_name}` back: {error}").into()
@@ -416,14 +445,11 @@ pub(super) fn take_by<C: MessageCodec<T>, T>(input: &mut NamedReader<'_>) -> Res
     };
     let codec = ErasedCodec {
         structure: C::STRUCTURE,
-        meaning: |bytes| {
-            let value = C::decode(bytes).ok()?;
-            Some(comparable(|out| drop(C::put_comparable(&value, out))))
-        },
+        meaning: meaning::<C, T>,
     };
-    let value = input.coded(C::decode, encode, codec);
+    let value = input.coded(decode_noting_ignored::<C, T>, encode, codec);
     if C::IS_ADDRESS && value.is_err() {
-        super::differences::note_unresolved_reference();
+        differences::note_unresolved_reference();
     }
     value
 }

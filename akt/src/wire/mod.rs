@@ -68,6 +68,7 @@ pub(crate) use failure::{failure_inside, note_transient_error};
 pub use fingerprint::fingerprint;
 #[cfg(feature = "saga")]
 pub(crate) use fingerprint::has_check;
+pub(crate) use fingerprint::has_codec;
 pub(crate) use fingerprint::{fold_fingerprint, has_failure};
 pub(crate) use id::KindId;
 #[cfg(any(feature = "cluster", feature = "persistence"))]
@@ -104,7 +105,6 @@ pub(crate) use redaction::may_show_redacted;
 #[cfg(feature = "persistence")]
 pub(crate) use schema::Member;
 pub use schema::Schema;
-#[cfg_attr(not(feature = "persistence"), allow(unused_imports))]
 pub(crate) use schema::WireType;
 pub use times::UnixTime;
 #[cfg(feature = "cluster")]

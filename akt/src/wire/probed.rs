@@ -7,7 +7,7 @@ use core::fmt::Debug;
 use core::marker::PhantomData;
 
 use crate::wire::adapter::Condition;
-use crate::wire::coded::{changed, unwritten};
+use crate::wire::coded::{changed, incomparable, unwritten};
 use crate::wire::contents::secret_fields;
 use crate::wire::document::Structure;
 use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
@@ -138,6 +138,9 @@ where
             // `Debug` also shows the caches that serde skips, so it is asked only if serde cannot tell.
             if !found.is_incomplete {
                 return Ok(());
+            }
+            if BY == BY_NOTHING && !HAS_SCHEMA {
+                return Err(incomparable::<T>(C::NAME));
             }
         }
         if ComparedBy::<BY>::differs(value, read_back) {

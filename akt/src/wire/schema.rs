@@ -285,7 +285,6 @@ impl WireType {
     }
 
     /// Returns the outlines of the messages in this type, at any depth.
-    #[cfg(feature = "persistence")]
     pub(crate) fn messages(self) -> Vec<Outline> {
         let mut messages = Vec::new();
         let mut seen = std::collections::BTreeSet::new();

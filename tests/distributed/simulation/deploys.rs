@@ -527,3 +527,95 @@ fn delivery_waits_for_the_deploy_only_if_it_sets_an_unknown_field() {
     assert_eq!(flushed, Ok(()));
     assert_eq!(deploy.totals(key).charges, 2);
 }
+
+/// Declares a grain whose arguments have codecs. `$field` is what the two releases' `Options` differ in.
+macro_rules! coded_release {
+    ($release:ident, [$($option:tt)*], $($field:tt)*) => {
+        mod $release {
+            use super::*;
+
+            #[message(name = "Options", codec = json $($option)*)]
+            #[derive(serde::Serialize, serde::Deserialize, Default, Clone, PartialEq)]
+            #[serde(default)]
+            pub struct Options {
+                pub tags: std::collections::HashMap<String, u64>,
+                $($field)*
+            }
+
+            #[derive(serde::Serialize, serde::Deserialize, Default, Clone, PartialEq)]
+            #[serde(default)]
+            pub struct Line {
+                pub sku: u64,
+                $($field)*
+            }
+
+            #[message(name = "Basket" $($option)*)]
+            #[derive(Default)]
+            pub struct Basket {
+                #[message(codec = cbor)]
+                pub lines: Vec<Line>,
+            }
+
+            #[grain(key = u64, name = "Till", durable)]
+            #[derive(Default)]
+            pub struct Till;
+
+            #[handlers]
+            impl Till {
+                #[handler]
+                pub fn charge(&mut self, _options: Options, _basket: Basket) {}
+            }
+        }
+    };
+}
+
+coded_release!(with_field, [], pub dry_run: bool,);
+coded_release!(without_field, [],);
+coded_release!(with_alias, [], #[serde(alias = "dry_run")] pub is_rehearsal: bool,);
+coded_release!(dropping_field, [, drop_fields("dry_run")],);
+
+#[test]
+fn call_that_sets_an_unknown_field_in_a_codec_is_refused() {
+    use with_field::{Basket, Line, Options, Till};
+
+    type Register = fn(akt::node::NodeBuilder) -> akt::node::NodeBuilder;
+    let hosts: [(Register, bool); 4] = [
+        (|node| node.grain::<without_field::Till>(), true),
+        (|node| node.grain::<Till>(), false),
+        (|node| node.grain::<with_alias::Till>(), false),
+        (|node| node.grain::<dropping_field::Till>(), false),
+    ];
+    for (release, (register, lacks_field)) in hosts.into_iter().enumerate() {
+        let mut sim = Simulation::new(SEED, 2, move |index, node| match index {
+            0 => node,
+            _ => register(node),
+        });
+        sim.start_all();
+        sim.run_for(5 * SECOND);
+        sim.run_on(0, move |node| async move {
+            for (in_json, in_cbor) in [(false, false), (true, false), (false, true)] {
+                let till = node.grain::<Till>(1);
+                let call = || {
+                    let tags = (0..9).map(|tag| (tag.to_string(), tag)).collect();
+                    let line = |dry_run| Line { sku: 7, dry_run };
+                    let lines = vec![line(false), line(in_cbor)];
+                    till.charge(
+                        Options {
+                            tags,
+                            dry_run: in_json,
+                        },
+                        Basket { lines },
+                    )
+                };
+                let case = format!("release {release}, json {in_json}, cbor {in_cbor}");
+                for result in [call().await, call().idempotency_key(&case).await] {
+                    if lacks_field && (in_json || in_cbor) {
+                        assert_unknown_argument(&result, &case);
+                    } else {
+                        assert_eq!(result, Ok(()), "{case}");
+                    }
+                }
+            }
+        });
+    }
+}

@@ -432,6 +432,11 @@ fn calls_of_a_route_use_the_key_of_its_request() {
         let changing = AMOUNT.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
         let balance = match way.as_str() {
             "twice" => account.deposit(30).await.and(account.deposit(30).await)?,
+            // The route gives up on its first attempt, whose reply it never gets.
+            "retry" => {
+                drop(account.deposit(30).into_future());
+                account.deposit(30).await?
+            }
             "service" => as_service(account.deposit(30)).await?,
             "changing" => account.deposit(changing).await?,
             _ => system.transaction(vec![account.deposit(30)]).await?[0],
@@ -443,13 +448,16 @@ fn calls_of_a_route_use_the_key_of_its_request() {
         let api = api.route("/top-up/{way}", post(top_up));
         api.authorize(authenticate, |_| true)
     });
-    for way in ["twice", "service", "changing", "transaction"] {
+    for way in ["twice", "retry", "service", "changing", "transaction"] {
         let top_up = |query: &str, headers: &[&str]| {
             server.post_with(&format!("/top-up/{way}{query}"), headers, json!({}))
         };
         let keyed = [ADA, "Idempotency-Key: akt-retry-1"];
         let first = reply(top_up("", &keyed));
         assert_eq!(reply(top_up("", &keyed)), first, "{way}");
+        if way == "retry" {
+            assert_eq!(first, "30");
+        }
         if way == "twice" {
             assert_eq!(first, "60");
             problem(&top_up("?other", &keyed), 409, "key-reused");

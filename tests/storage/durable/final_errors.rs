@@ -119,6 +119,18 @@ impl Wallet {
         pass(if self.charges == 1 { 3 } else { 0 }).await;
     }
 
+    #[handler(commit_on_error)]
+    pub fn charge_fee(&mut self) -> Result<(), String> {
+        self.charges += 1;
+        Err("declined".into())
+    }
+
+    #[handler]
+    pub async fn charges_later(&self) -> u64 {
+        tokio::task::yield_now().await;
+        self.charges
+    }
+
     #[handler(idempotent)]
     pub fn mark(&mut self) {
         self.charges = 1;
@@ -140,6 +152,17 @@ impl Relay {
     pub async fn call(&mut self, trouble: Trouble, ctx: &Ctx<Self>) -> Result<(), RelayError> {
         let wallet = ctx.grain::<Wallet>(1);
         wallet.call(trouble).await.map_err(RelayError)
+    }
+
+    #[handler]
+    pub async fn charge_and_refuse(&mut self, ctx: &Ctx<Self>) -> Result<(), String> {
+        ctx.grain::<Wallet>(1).charge().await.unwrap();
+        Err("declined".into())
+    }
+
+    #[handler]
+    pub async fn charge(&self, ctx: &Ctx<Self>) {
+        ctx.grain::<Wallet>(1).charge().await.unwrap();
     }
 
     #[handler]
@@ -170,6 +193,14 @@ impl Mailer {
     pub fn call(&mut self, trouble: Trouble, ctx: &Ctx<Self>) -> Result<(), GatewayError> {
         gateway(&ctx.system(), trouble)
     }
+
+    #[handler]
+    pub async fn mail(&mut self, fee: Option<WalletRef>, ctx: &Ctx<Self>) -> io::Result<()> {
+        if let Some(wallet) = fee {
+            wallet.charge().await.unwrap();
+        }
+        gateway(&ctx.system(), Trouble::Cause).map_err(io::Error::other)
+    }
 }
 
 /// What a handler does before it meets a cause.
@@ -181,6 +212,12 @@ enum Earlier {
     IdempotentAsk,
     RefusedAsk,
     KeyedTimeout,
+    ReadThatWaits,
+    CauseOfAPlainActor,
+    RefusalThatCommits,
+    AskBehindARefusal,
+    AskBehindARead,
+    AskBehindAPlainActor,
     Ask,
     AskBehindAGrain,
     TellBehindAGrain,
@@ -258,6 +295,15 @@ impl Order {
                 let charge = wallet.charge_slowly().idempotency_key("k");
                 charge.timeout(secs(1)).await?;
             }
+            Earlier::ReadThatWaits => _ = wallet.charges_later().await?,
+            Earlier::CauseOfAPlainActor => ctx.system().spawn(Mailer).await?.mail(None).await?,
+            Earlier::RefusalThatCommits => _ = wallet.charge_fee().await,
+            Earlier::AskBehindARefusal => _ = ctx.grain::<Relay>(1).charge_and_refuse().await,
+            Earlier::AskBehindARead => ctx.grain::<Relay>(1).charge().await?,
+            Earlier::AskBehindAPlainActor => {
+                let mailer = ctx.system().spawn(Mailer).await?;
+                mailer.mail(Some(wallet)).await?;
+            }
             Earlier::Ask => wallet.charge().await?,
             Earlier::AskBehindAGrain => ctx.grain::<Relay>(1).charge_and_mail(false).await?,
             Earlier::TellBehindAGrain => ctx.grain::<Relay>(1).charge_and_mail(true).await?,
@@ -293,6 +339,37 @@ impl Order {
     }
 }
 
+/// Its key says how its start hook charges the wallet with that key.
+#[grain(key = u64, name = "final.Signup", durable)]
+#[derive(Default)]
+struct Signup {
+    is_charged: bool,
+}
+
+const AT_EACH_START: u64 = 0;
+const NOTING_IT: u64 = 1;
+const IDEMPOTENTLY: u64 = 2;
+
+#[handlers]
+impl Signup {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        let wallet = ctx.grain::<Wallet>(*ctx.key());
+        match *ctx.key() {
+            AT_EACH_START => ctx.send_durable(wallet.charge()),
+            NOTING_IT if self.is_charged => {}
+            NOTING_IT => {
+                self.is_charged = true;
+                ctx.send_durable(wallet.charge());
+            }
+            _ => ctx.send_durable(wallet.mark()),
+        }
+    }
+
+    #[handler]
+    pub fn visit(&self) {}
+}
+
 #[message]
 struct Checkout(Trouble, Wrapper);
 
@@ -313,6 +390,7 @@ async fn host() -> (Node, Arc<Outage>) {
     let builder = builder(MemoryStore::new())
         .system(move |system| system.wall_clock_from(clock).extension(Outage::default()));
     let builder = builder.grain::<Order>().grain::<Wallet>().grain::<Relay>();
+    let builder = builder.grain::<Signup>();
     let node = builder.saga::<Checkout>().start().await.unwrap();
     let outage = outage(node.system());
     (node, outage)
@@ -410,6 +488,12 @@ async fn handler_is_retried_only_if_that_doubles_no_ask() {
         (IdempotentAsk, true, 1),
         (RefusedAsk, true, 0),
         (KeyedTimeout, true, 1),
+        (ReadThatWaits, true, 0),
+        (CauseOfAPlainActor, true, 0),
+        (RefusalThatCommits, false, 1),
+        (AskBehindARefusal, false, 1),
+        (AskBehindARead, false, 1),
+        (AskBehindAPlainActor, false, 1),
         (Ask, false, 1),
         (AskBehindAGrain, false, 1),
         (TellBehindAGrain, false, 1),
@@ -474,4 +558,19 @@ async fn ask_fails_only_if_it_would_overtake_a_tell() {
     assert!(refused.contains("await that call instead"), "{refused}");
     // The earlier handler's tell arrives first, and this one's goes to another grain.
     assert_eq!(order.tell_and_ask(2).await.unwrap(), "Ok(1)");
+}
+
+#[tokio::test(start_paused = true)]
+async fn start_hook_cannot_repeat_a_durable_send() {
+    let (node, _) = host().await;
+    for (key, charges) in [(AT_EACH_START, 0), (NOTING_IT, 1), (IDEMPOTENTLY, 1)] {
+        let signup = node.grain::<Signup>(key);
+        for _activation in 0..2 {
+            let visit = signup.visit().await.map_err(|error| error.to_string());
+            let names_fix = visit.as_ref().is_err_and(|it| it.contains("note the send"));
+            assert_eq!(names_fix, key == AT_EACH_START, "{key}: {visit:?}");
+            pass(600).await;
+        }
+        assert_eq!(node.grain::<Wallet>(key).charges().await, Ok(charges));
+    }
 }

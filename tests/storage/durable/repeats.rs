@@ -9,25 +9,17 @@ use futures_util::TryStreamExt;
 
 use crate::durable::fixtures::*;
 
-/// The wallet whose start hook makes a durable send.
-const GREETER: u64 = 9;
-
 #[grain(key = u64, name = "repeats.Wallet", durable)]
 #[derive(Default)]
 struct Wallet {
     balance: u64,
     is_provisioning: bool,
-    #[transient]
-    _cache: u64,
 }
 
 #[handlers]
 impl Wallet {
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) {
-        if *ctx.key() == GREETER {
-            ctx.send_durable(ctx.grain::<Self>(1).deposit(5));
-        }
         if self.is_provisioning {
             ctx.start_task("provision", Provision);
         }
@@ -270,17 +262,6 @@ async fn start_hook_does_not_replace_its_running_task() {
     let stored = node.stored::<Wallet>().entity(&1).unwrap();
     let waiting: Vec<_> = stored.calls().try_collect().await.unwrap();
     assert!(waiting.is_empty());
-}
-
-#[tokio::test(start_paused = true)]
-async fn refused_call_does_not_repeat_a_start_hooks_send() {
-    let node = host(&MemoryStore::new(), 0, &Log::default()).await;
-    let greeter = node.grain::<Wallet>(GREETER);
-    for _ in 0..3 {
-        greeter.close(true).await.unwrap_err();
-    }
-    pass(5).await;
-    assert_eq!(node.grain::<Wallet>(1).deposit(0).await, Ok(5));
 }
 
 /// Returns a golden file. With `AKT_GOLDEN=write`, a missing one is written first.

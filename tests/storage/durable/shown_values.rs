@@ -53,6 +53,25 @@ enum Tagged {
     Login(Login),
 }
 
+/// It has neither `PartialEq` nor `Debug`.
+#[derive(Serialize, Deserialize)]
+struct Opaque<T> {
+    #[serde(flatten)]
+    inner: T,
+}
+
+/// It has neither of them too, but serde lists its fields.
+#[derive(Serialize, Deserialize)]
+struct Plain {
+    count: u8,
+}
+
+#[message]
+enum Unshown {
+    Opaque(#[message(codec = json)] Opaque<Login>),
+    Plain(#[message(codec = json)] Plain),
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 struct Cached {
     roles: HashMap<String, u8>,
@@ -75,6 +94,7 @@ enum Value {
 #[derive(Default)]
 struct Shelf {
     value: Option<Value>,
+    unshown: Option<Unshown>,
 }
 
 #[handlers]
@@ -82,6 +102,11 @@ impl Shelf {
     #[handler(local)]
     pub fn put(&mut self, value: Value) {
         self.value = Some(value);
+    }
+
+    #[handler(local)]
+    pub fn put_unshown(&mut self, value: Unshown) {
+        self.unshown = Some(value);
     }
 }
 
@@ -119,5 +144,15 @@ async fn write_is_refused_only_if_a_part_is_lost() {
         let result = shelf.put(value).await;
         assert_eq!(result.is_ok(), is_whole, "{shown}: {result:?}");
     }
+
+    let opaque = Unshown::Opaque(Opaque {
+        inner: login("tea"),
+    });
+    let error = shelf.put_unshown(opaque).await.unwrap_err().to_string();
+    assert!(error.contains("derive `PartialEq` or `Debug`"), "{error}");
+    assert_eq!(
+        shelf.put_unshown(Unshown::Plain(Plain { count: 1 })).await,
+        Ok(())
+    );
     node.shutdown().await;
 }

@@ -10,7 +10,7 @@ use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{LogSync, Record, Write};
 use akt::testkit::TestKit;
 use akt::testkit::sim::Simulation;
-use akt_tests::support::{OnDrop, Warnings, eventually};
+use akt_tests::support::{OnDrop, eventually};
 use futures_util::TryStreamExt;
 
 use crate::durable::fixtures::*;
@@ -241,20 +241,14 @@ impl Feed {
 }
 
 #[tokio::test(start_paused = true)]
-async fn start_hook_that_would_repeat_its_task_warns_once() {
-    let warnings = Warnings::capture();
+async fn start_hook_starts_a_task() {
     let node = builder(MemoryStore::new()).grain::<Feed>().task::<Fetch>();
     let node = node.start().await.unwrap();
-    for (key, expected) in [(NOTES_START, 0), (1, 1), (2, 0)] {
+    for key in [NOTES_START, 1] {
         let feed = node.grain::<Feed>(key);
         feed.items().await.unwrap();
         pass(2).await;
-        assert_eq!(feed.items().await, Ok(3));
-        let count = warnings
-            .take()
-            .matches("a start hook starts a task")
-            .count();
-        assert_eq!(count, expected, "feed {key}");
+        assert_eq!(feed.items().await, Ok(3), "feed {key}");
     }
 }
 

@@ -7,7 +7,7 @@ use syn::ext::IdentExt;
 use crate::expand::generics;
 use crate::expand::handlers::context::{Block, sent};
 use crate::expand::handlers::{implement, options};
-use crate::model::handlers::{Handler, HookEvent, Parameter, Reply};
+use crate::model::handlers::{Handler, HookEvent, Parameter, Reply, ReplyMode};
 use crate::parse::reply::may_be_alias;
 
 /// Declares the enum.
@@ -418,6 +418,14 @@ fn gating(block: &Block<'_>, handlers: &[Handler]) -> TokenStream {
     let predicates = [
         predicate(quote!(takes_mutable_context), |it| {
             !it.method.is_mutable() && it.method.mutable_context().is_some()
+        }),
+        predicate(quote!(reads_with_context), |it| {
+            let method = &it.method;
+            let waits = method.is_async() || it.answer == ReplyMode::Deferred;
+            waits && !method.is_mutable() && method.contexts().next().is_some()
+        }),
+        predicate(quote!(commits_on_error), |it| {
+            it.dispatch_options.commits_on_error
         }),
         predicate(quote!(is_idempotent), |it| it.wire.idempotent.is_some()),
         predicate(quote!(replies_with_stream), |it| {

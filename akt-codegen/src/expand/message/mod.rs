@@ -297,7 +297,7 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
     let head = quote!(#conditions #[automatically_derived]);
     let (declared, used, clause) = generics::split(&parameters::described(model));
     let (described, named) = if valid && model.codec.is_some() {
-        codec::functions(akt, &checks::after_put(model))
+        codec::functions(akt, &checks::after_put(model), &model.dropped)
     } else if valid {
         let described = described(model);
         let annotations = annotations::annotations(model);

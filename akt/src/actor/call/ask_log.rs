@@ -57,11 +57,13 @@ impl HandlerAsks {
     }
 }
 
-/// What a handler can do, as far as its caller can tell.
+/// The outcomes after which a call has had an effect, as far as its caller can tell. An unknown outcome always counts.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// It takes `&self`, but may be waiting for I/O of its own if its outcome is unknown.
+    /// Its handler takes `&self`, but may be waiting for I/O of its own.
     OnlyIfUnfinished,
+    UnlessRefused,
+    /// Its handler has `commit_on_error`, or can await asks of its own, which a refusal does not undo.
     Always,
 }
 
@@ -69,6 +71,7 @@ pub(crate) enum Effect {
 #[derive(Clone, Copy)]
 pub(crate) enum Fate {
     Handled,
+    Refused,
     NotHandled,
     Unknown,
 }
@@ -77,12 +80,37 @@ impl Fate {
     pub(crate) fn of<T, E>(outcome: &Result<T, AskError<E>>) -> Self {
         match outcome {
             Ok(_) => Self::Handled,
-            Err(AskError::Handler(_) | AskError::Deadlock(_) | AskError::Refused(_)) => {
-                Self::NotHandled
-            }
+            Err(AskError::Handler(_)) => Self::Refused,
+            Err(AskError::Deadlock(_) | AskError::Refused(_)) => Self::NotHandled,
             Err(AskError::Store(error)) if !error.may_have_written() => Self::NotHandled,
             Err(error) if error.not_delivered() || error.is_handler_failure() => Self::NotHandled,
             Err(_) => Self::Unknown,
+        }
+    }
+}
+
+/// An ask whose outcome decides how it may be repeated.
+pub(crate) enum WatchedAsk {
+    OfHandler(LoggedAsk),
+    #[cfg(feature = "http")]
+    OfRoute(super::request_keys::Attempt),
+}
+
+impl WatchedAsk {
+    /// Must precede the sending.
+    pub(crate) fn begin(&mut self) {
+        match self {
+            Self::OfHandler(logged) => logged.begin(),
+            #[cfg(feature = "http")]
+            Self::OfRoute(_) => {}
+        }
+    }
+
+    pub(crate) fn end(self, fate: Fate) {
+        match self {
+            Self::OfHandler(logged) => logged.end(fate),
+            #[cfg(feature = "http")]
+            Self::OfRoute(attempt) => attempt.end(fate),
         }
     }
 }
@@ -95,6 +123,8 @@ pub(crate) struct LoggedAsk {
     /// `None` until it is sent.
     number: Option<u64>,
     fate: Fate,
+    /// The calls of the callee meanwhile, if that is a plain actor in this process.
+    nested: Option<HandlerAsks>,
 }
 
 impl LoggedAsk {
@@ -105,7 +135,13 @@ impl LoggedAsk {
             effect,
             number: None,
             fate: Fate::Unknown,
+            nested: None,
         }
+    }
+
+    pub(crate) fn with_nested(mut self, nested: Option<HandlerAsks>) -> Self {
+        self.nested = nested;
+        self
     }
 
     /// Must precede the sending. Later calls do nothing.
@@ -128,12 +164,17 @@ impl LoggedAsk {
 impl Drop for LoggedAsk {
     fn drop(&mut self) {
         let Some(number) = self.number else { return };
+        // An actor can ask itself, so its log must be read before this one is locked.
+        let nested = self.nested.as_ref().and_then(HandlerAsks::effective);
+        let effect = nested.map_or(self.effect, |_| Effect::Always);
+
         let calls = &mut *self.log.0.lock();
         calls.open.remove(&number);
-        let last = match (self.fate, self.effect) {
+        let last = match (self.fate, effect) {
             (Fate::Unknown, _) => &mut calls.last_unknown,
-            (Fate::Handled, Effect::Always) => &mut calls.last_with_effect,
-            (Fate::Handled, Effect::OnlyIfUnfinished) | (Fate::NotHandled, _) => return,
+            (Fate::Handled, Effect::UnlessRefused | Effect::Always)
+            | (Fate::Refused, Effect::Always) => &mut calls.last_with_effect,
+            (Fate::Handled | Fate::Refused | Fate::NotHandled, _) => return,
         };
         *last = (*last).max(Some((number, self.method)));
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use crate::actor::call::ask_log::{AskLog, Effect, LoggedAsk};
+use crate::actor::call::ask_log::{AskLog, Effect, HandlerAsks, LoggedAsk, WatchedAsk};
 use crate::actor::call::caller_scope::keep_caller;
 use crate::actor::call::deadline::Deadline;
 use crate::actor::call::deferred_send::DeferredSend;
@@ -131,33 +131,44 @@ impl AskState {
     /// Notes the ask in the running handler's log, unless it is safe to repeat whatever its outcome.
     #[cold]
     fn log<P: Protocol>(&mut self, log: Arc<AskLog>, target: &ActorRef<P>, message: &P) {
-        let effect = if message.only_reads() {
-            Effect::OnlyIfUnfinished
-        } else {
-            Effect::Always
-        };
-        // A read of a durable grain waits for its store, which has no effect.
-        let is_pure = effect == Effect::OnlyIfUnfinished
-            && (message.is_immediate() || target.has_admission_control());
-        if is_pure || message.is_idempotent() || target.has_key() {
+        let reads = message.only_reads();
+        if message.is_idempotent() || target.has_key() || (reads && message.is_immediate()) {
             return;
         }
-        let mut logged = LoggedAsk::new(log, message.method(), effect);
+        // The asks of a plain actor in this process can be watched. Those of any other callee must be assumed.
+        let plain = target
+            .local_recipient()
+            .filter(|actor| target.activations().is_none() && actor.base().owner().is_none());
+        let may_ask_unseen =
+            plain.is_none() && !message.is_immediate() && (!reads || message.reads_with_context());
+        let effect = if may_ask_unseen || message.commits_on_error() {
+            Effect::Always
+        } else if !reads {
+            Effect::UnlessRefused
+        } else if target.has_admission_control() {
+            // A read of a durable grain waits for its store, which has no effect.
+            return;
+        } else {
+            Effect::OnlyIfUnfinished
+        };
+
+        let nested = plain.map(|actor| HandlerAsks::begin(actor.base().begin_ask_log()));
+        let mut logged = LoggedAsk::new(log, message.method(), effect).with_nested(nested);
         // The ask of a durable step is not sent until it is polled.
         if !is_gated() {
             logged.begin();
         }
-        self.extras().logged = Some(logged);
+        self.keep_logged(WatchedAsk::OfHandler(logged));
     }
 
     /// Takes the ask's entry in a log for the duration of a poll, which may send the ask.
-    pub(super) fn take_logged(&mut self) -> Option<LoggedAsk> {
+    pub(super) fn take_logged(&mut self) -> Option<WatchedAsk> {
         let mut logged = self.extras.as_mut()?.logged.take()?;
         logged.begin();
         Some(logged)
     }
 
-    pub(super) fn keep_logged(&mut self, logged: LoggedAsk) {
+    pub(super) fn keep_logged(&mut self, logged: WatchedAsk) {
         self.extras().logged = Some(logged);
     }
 
@@ -241,6 +252,10 @@ impl AskState {
 
     #[cold]
     fn inherit_context(&mut self) {
+        #[cfg(feature = "http")]
+        if let Some(attempt) = super::request_keys::take_attempt() {
+            self.keep_logged(WatchedAsk::OfRoute(attempt));
+        }
         if let Some(deadline) = MessageContext::current().and_then(|context| context.deadline()) {
             self.ends_after(deadline.saturating_duration_since(time::now()));
         }
@@ -364,7 +379,7 @@ pub(super) struct AskExtras {
     budget: Option<TimeBudget>,
     /// Replaces `AskState::target` for an actor that can be reactivated.
     slot: Option<Arc<dyn Activations>>,
-    logged: Option<LoggedAsk>,
+    logged: Option<WatchedAsk>,
 }
 
 enum Sending {

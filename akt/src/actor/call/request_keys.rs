@@ -6,10 +6,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+use super::ask_log::Fate;
 use super::kind::CallKey;
-use crate::actor::reply::Handover;
-use crate::actor::{AnyRef, AskFault, InboundCall, ReplySink};
-use crate::wire::{AlignedBuffer, EncodeError, KindId};
+use crate::wire::KindId;
 
 /// A grain's kind and key, and a method's name. A transaction has no grain.
 type Callee = (Option<(KindId, Vec<u8>)>, &'static str);
@@ -18,6 +17,14 @@ type Callee = (Option<(KindId, Vec<u8>)>, &'static str);
 pub(crate) struct RequestKeys {
     key: CallKey,
     calls: Mutex<BTreeMap<Callee, Calls>>,
+    /// The ask that is being sent, until its caller [takes](take_attempt) it.
+    latest: Mutex<Option<Numbered>>,
+}
+
+struct Numbered {
+    callee: Callee,
+    arguments: Bytes,
+    number: u32,
 }
 
 /// The calls of one method of one grain. A grain keeps the keys of its handlers apart, so a repeated request gets
@@ -25,7 +32,7 @@ pub(crate) struct RequestKeys {
 #[derive(Default)]
 struct Calls {
     count: u32,
-    /// The arguments and numbers of those that have failed. The route's own retry gets the same key again.
+    /// The arguments and numbers of those whose [attempts](Attempt) have ended without a reply.
     failed: Vec<(Bytes, u32)>,
 }
 
@@ -34,6 +41,7 @@ impl RequestKeys {
         Self {
             key,
             calls: Mutex::default(),
+            latest: Mutex::default(),
         }
     }
 
@@ -42,25 +50,25 @@ impl RequestKeys {
         self.key.request_hash.clone()
     }
 
-    /// Returns the key of a transaction. Its grains and handlers are part of what is stored.
-    pub(crate) fn for_transaction(&self) -> Bytes {
-        self.numbered(self.next((None, "transaction"), &Bytes::new()))
-            .text
+    /// Returns the key of a transaction whose calls have the digest `calls`.
+    pub(crate) fn for_transaction(&self, calls: u64) -> Bytes {
+        let calls = Bytes::copy_from_slice(&calls.to_le_bytes());
+        self.for_ask((None, "transaction"), calls).text
     }
 
-    /// Returns the key of `call`, and watches its reply.
-    pub(crate) fn for_call(self: Arc<Self>, callee: Callee, call: &mut InboundCall) -> CallKey {
-        let number = self.next(callee.clone(), &call.body);
-        let key = self.numbered(number);
-        if let Some(caller) = call.sink.take() {
-            call.sink = Some(Box::new(NumberedSink {
-                keys: self,
-                callee,
-                call: (call.body.clone(), number),
-                caller,
-            }));
-        }
-        key
+    /// The caller must [take](take_attempt) the attempt before it makes another call.
+    pub(crate) fn for_ask(&self, callee: Callee, arguments: Bytes) -> CallKey {
+        let number = self.next(callee.clone(), &arguments);
+        *self.latest.lock() = Some(Numbered {
+            callee,
+            arguments,
+            number,
+        });
+        self.numbered(number)
+    }
+
+    pub(crate) fn for_tell(&self, callee: Callee, arguments: &Bytes) -> CallKey {
+        self.numbered(self.next(callee, arguments))
     }
 
     fn next(&self, callee: Callee, arguments: &Bytes) -> u32 {
@@ -83,42 +91,34 @@ impl RequestKeys {
     }
 }
 
-struct NumberedSink {
+/// A call with a key. Unless the route gets its reply, the route's own retry gets the same key again.
+pub(crate) struct Attempt {
     keys: Arc<RequestKeys>,
-    callee: Callee,
-    call: (Bytes, u32),
-    caller: Box<dyn ReplySink>,
+    /// `None` once the route has the reply.
+    call: Option<Numbered>,
 }
 
-impl ReplySink for NumberedSink {
-    fn reply(
-        self: Box<Self>,
-        encode: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
-    ) {
-        self.caller.reply(encode);
-    }
+/// Returns the call that the running route has just made, if that has got a key.
+pub(crate) fn take_attempt() -> Option<Attempt> {
+    let keys = super::message_context::request_keys()?;
+    let call = Some(keys.latest.lock().take()?);
+    Some(Attempt { keys, call })
+}
 
-    fn fault(self: Box<Self>, fault: AskFault) {
-        // The route can retry as soon as it has the fault, so this comes first.
-        let mut all = self.keys.calls.lock();
-        all.entry(self.callee).or_default().failed.push(self.call);
-        drop(all);
-        self.caller.fault(fault);
+impl Attempt {
+    pub(crate) fn end(mut self, fate: Fate) {
+        if matches!(fate, Fate::Handled | Fate::Refused) {
+            self.call = None;
+        }
     }
+}
 
-    fn is_abandoned(&self) -> bool {
-        self.caller.is_abandoned()
-    }
-
-    fn passes(&self, handover: Handover) {
-        self.caller.passes(handover);
-    }
-
-    fn is_refused(&self) -> bool {
-        self.caller.is_refused()
-    }
-
-    fn located(&mut self, actor: &AnyRef) {
-        self.caller.located(actor);
+impl Drop for Attempt {
+    fn drop(&mut self) {
+        if let Some(call) = self.call.take() {
+            let mut all = self.keys.calls.lock();
+            let failed = &mut all.entry(call.callee).or_default().failed;
+            failed.push((call.arguments, call.number));
+        }
     }
 }

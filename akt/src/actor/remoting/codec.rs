@@ -104,6 +104,10 @@ pub trait Codec<T>: Remoting {
     /// Returns the type's schema fingerprint, or 0 if the actor is not remote.
     fn fingerprint() -> u64;
 
+    /// Returns `true` if a part of the type has a custom codec.
+    #[doc(hidden)]
+    fn has_codec() -> bool;
+
     /// Returns `true` if `reply` is the `Err` of a handler that returns an alias of `Result`.
     #[doc(hidden)]
     fn is_aliased_error(_reply: &T) -> bool {
@@ -148,6 +152,10 @@ impl<T: Wire> Codec<T> for RemoteYes {
         wire::fingerprint::<T>()
     }
 
+    fn has_codec() -> bool {
+        wire::has_codec::<T>()
+    }
+
     fn is_aliased_error(reply: &T) -> bool {
         T::is_aliased_error(reply)
     }
@@ -176,6 +184,10 @@ impl<T> Codec<T> for RemoteNo {
 
     fn fingerprint() -> u64 {
         0
+    }
+
+    fn has_codec() -> bool {
+        false
     }
 }
 
@@ -574,7 +586,8 @@ impl InboundCall {
         if form == Encoding::Archived && ours != self.fingerprint {
             return Err(self.undecodable(Signature { method, types }, ours, None));
         }
-        let search = is_checked.then(SkippedSetField::search);
+        let search =
+            self.search_set_fields(<R as Codec<A>>::has_codec(), <R as Codec<A>>::DESCRIBE);
         let opened = <R as Codec<A>>::open(&self.body, form, &method.arguments);
         // After a failure, the skipped fields include those that were not reached.
         if let Some(field) = search.and_then(SkippedSetField::finish)
@@ -594,6 +607,22 @@ impl InboundCall {
             return Err(self.refused_by_check(method, refusal));
         }
         Ok((arguments, self.take_reply::<R, T, E>()))
+    }
+
+    fn search_set_fields(
+        &self,
+        has_codec: bool,
+        arguments: fn(&mut SchemaWriter),
+    ) -> Option<SkippedSetField> {
+        if !self.checks_arguments {
+            return None;
+        }
+        // A route passes on the JSON of its request, whose unknown fields are for serde to judge.
+        if has_codec && !matches!(self.origin, Origin::Route(_)) {
+            let arguments = wire::WireType::described_by(arguments);
+            return Some(SkippedSetField::search_with_codecs(arguments));
+        }
+        (self.form == Encoding::Named).then(SkippedSetField::search)
     }
 
     #[cold]

@@ -22,9 +22,13 @@ use crate::wire::NeverRefuses;
 
 /// Returns the recipient of a durable send, and the call to store.
 fn addressed<P: WireProtocol, T, E>(
+    sender: &Entity,
     call: Call<'_, P, T, E>,
 ) -> Result<(EntityId, StoredCall), StoreError> {
     let (target, message) = call.into_parts();
+    if !message.is_idempotent() {
+        sender.note_send(message.method());
+    }
     match (target.durable_kind(), target.address()) {
         (Some(kind), Some(Address::Grain { key, .. })) => {
             Ok((EntityId::new(kind, key), StoredCall::of(message)?))
@@ -86,7 +90,8 @@ impl<A: Actor> Ctx<A> {
     where
         A: Durable,
     {
-        self.entity().send(addressed(call));
+        let entity = self.entity();
+        entity.send(addressed(&entity, call));
     }
 
     /// Like [`send_durable`](Self::send_durable), but if the recipient returns `Err`, this grain gets
@@ -112,7 +117,7 @@ impl<A: Actor> Ctx<A> {
     {
         let entity = self.entity();
         let (_, on_error) = on_error(&self.this()).into_parts();
-        entity.send(addressed(call).and_then(|(to, mut call)| {
+        entity.send(addressed(&entity, call).and_then(|(to, mut call)| {
             let on_error = StoredCall::of(on_error)?;
             call.reply_to = ReplyTo::Callback(Callback {
                 sender: entity.id.clone(),

@@ -64,18 +64,20 @@ impl<'a> Record<'a> {
 
     /// Fails if the message sets a field that `M` lacks, since it would be delivered without that field.
     pub(super) fn decode<M: Wire>(&self) -> Result<M, DecodeError> {
+        let search = SkippedSetField::search_with_codecs(crate::wire::WireType::of::<M>());
+        let message = self.decode_known_fields()?;
+        match search.finish() {
+            Some(field) => Err(DecodeError::Version {
+                type_name: std::any::type_name::<M>(),
+                reason: NamedError::new(format!("it sets the unknown field `{field}`")),
+            }),
+            None => Ok(message),
+        }
+    }
+
+    fn decode_known_fields<M: Wire>(&self) -> Result<M, DecodeError> {
         match self.encoding {
-            Encoding::Named => {
-                let search = SkippedSetField::search();
-                let message = M::decode_named(self.payload, None)?;
-                match search.finish() {
-                    Some(field) => Err(DecodeError::Version {
-                        type_name: std::any::type_name::<M>(),
-                        reason: NamedError::new(format!("it sets the unknown field `{field}`")),
-                    }),
-                    None => Ok(message),
-                }
-            }
+            Encoding::Named => M::decode_named(self.payload, None),
             Encoding::Archived if self.fingerprint == fingerprint::<M>() => M::decode(self.payload),
             Encoding::Archived => Err(DecodeError::Version {
                 type_name: std::any::type_name::<M>(),

@@ -9,7 +9,6 @@ use super::admission::{decide_turn, request_turn};
 use super::calls::failures::not_handled;
 use super::calls::is_known;
 use super::calls::stored::{stash_stored, warn_of_unstored_work};
-use super::calls::tasks::warn_of_repeated_task;
 use super::driver::in_system;
 use super::driver::load::{rebuild, recover};
 use super::driver::lookup::start_lookup;
@@ -151,10 +150,9 @@ impl Gate for Entity {
             None => Ok(Encoded::default()),
         });
         let encoded = encoded.map_err(|error| self.named(&error))?;
-        if access == Access::Start && encoded.changes.snapshot().is_none() {
-            warn_of_repeated_task(self);
-        }
         let mut core = self.core();
+        core.check_start_send(&encoded)
+            .map_err(|error| self.named(&error))?;
         let part = core.end_step(encoded, self.lost_lease());
         let part = part.map(|part| Part::new(self, part, core.waits()));
         core.drive_here();

@@ -35,6 +35,11 @@ impl Entity {
         self.core().cancel_earlier_reminders();
     }
 
+    /// Precedes a durable send to a handler that is not idempotent.
+    pub(crate) fn note_send(&self, method: &'static str) {
+        self.core().note_send(method);
+    }
+
     /// Adds a durable send.
     pub(crate) fn send(&self, call: Result<(EntityId, StoredCall), StoreError>) {
         let mut core = self.core();

@@ -21,6 +21,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
     const STRUCTURE: Option<Structure> = Some(Structure {
         parse: |bytes| parse(ciborium::from_reader(bytes).ok()?),
         write,
+        blanks: &[&[NULL], &[0xf4], &[0], &[0xf9, 0, 0], &[0x60], &[0x40]],
     });
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {

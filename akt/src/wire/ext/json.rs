@@ -28,6 +28,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     const STRUCTURE: Option<Structure> = Some(Structure {
         parse: |bytes| parse(serde_json::from_slice(bytes).ok()?, JSON_CODEC_DEPTH),
         write,
+        blanks: &[NULL, b"false", b"0", b"0.0", b"\"\""],
     });
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {

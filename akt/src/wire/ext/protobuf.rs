@@ -13,6 +13,7 @@ impl<T: prost::Message + Default> MessageCodec<T> for Protobuf {
     const STRUCTURE: Option<Structure> = Some(Structure {
         parse: |message| parse(message, 0),
         write,
+        blanks: &[],
     });
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {

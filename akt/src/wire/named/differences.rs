@@ -11,6 +11,7 @@ use smallvec::SmallVec;
 use super::METADATA_PREFIX;
 use super::audit::Position;
 use super::names::{present, shown};
+use crate::wire::schema::WireType;
 
 thread_local! {
     static CURRENT: RefCell<Option<Differences>> = const { RefCell::new(None) };
@@ -25,6 +26,8 @@ pub(crate) struct Differences {
     is_only_set: bool,
     unknown: Vec<Field>,
     missing: Vec<Field>,
+    /// The set fields that a codec has ignored, if they are searched for.
+    ignored: Option<Vec<String>>,
     /// A reference failed to decode. Some resolve only on a running node.
     pub(crate) has_unresolved_reference: bool,
 }
@@ -66,6 +69,8 @@ pub(crate) fn observe<T>(decode: impl FnOnce() -> T) -> (T, Differences) {
 /// Unlike [`observe`], it takes no closure, so the generic code that opens a call has one path.
 pub(crate) struct SkippedSetField {
     enclosing: Option<Box<Differences>>,
+    /// The type that is decoded, if the search covers its codecs.
+    coded: Option<WireType>,
 }
 
 impl SkippedSetField {
@@ -75,18 +80,46 @@ impl SkippedSetField {
             ..Differences::default()
         };
         let enclosing = CURRENT.replace(Some(own)).map(Box::new);
-        Self { enclosing }
+        Self {
+            enclosing,
+            coded: None,
+        }
+    }
+
+    /// Also searches the values with a codec, of which `ty` is the root.
+    pub(crate) fn search_with_codecs(ty: WireType) -> Self {
+        let mut search = Self::search();
+        search.coded = Some(ty);
+        update(|report| report.ignored = Some(Vec::new()));
+        search
     }
 
     /// Returns the name of the first such field.
-    #[allow(clippy::unused_self, reason = "dropping it ends the search")]
     pub(crate) fn finish(self) -> Option<String> {
         let first = |report: &mut Differences| {
             let field = report.unknown.first()?;
             Some(shown(field.name()).to_owned())
         };
-        update(first).flatten()
+        update(first).flatten().or_else(|| self.first_ignored())
     }
+
+    fn first_ignored(&self) -> Option<String> {
+        let ignored = update(|report| report.ignored.take())??;
+        if ignored.is_empty() {
+            return None;
+        }
+        let messages = self.coded?.messages();
+        let is_dropped = |name: &str| messages.iter().any(|it| it.dropped.contains(&name));
+        ignored.into_iter().find(|name| !is_dropped(name))
+    }
+}
+
+pub(in crate::wire) fn is_searching_codecs() -> bool {
+    update(|report| report.ignored.is_some()) == Some(true)
+}
+
+pub(in crate::wire) fn note_ignored(names: Vec<String>) {
+    update(|report| report.ignored.as_mut().map(|all| all.extend(names)));
 }
 
 impl Drop for SkippedSetField {
@@ -97,7 +130,7 @@ impl Drop for SkippedSetField {
 
 /// Decodes the arguments of a spawn. Fails if they set a field that `T` lacks.
 pub(crate) fn decode_input<T: crate::wire::Wire>(bytes: &[u8]) -> Result<T, String> {
-    let search = SkippedSetField::search();
+    let search = SkippedSetField::search_with_codecs(WireType::of::<T>());
     let value = T::decode_named(bytes, None).map_err(|error| error.to_string())?;
     match search.finish() {
         Some(field) => Err(format!(

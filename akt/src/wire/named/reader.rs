@@ -182,6 +182,14 @@ pub struct NamedReader<'a> {
 }
 
 impl<'a> NamedReader<'a> {
+    /// Marks fields inside the next value, which has a codec, as dropped on purpose.
+    #[doc(hidden)]
+    pub fn discard_in_codec(&self, names: &[&str]) {
+        if let Some(audit) = self.audit {
+            audit.names_dropped(names);
+        }
+    }
+
     pub(crate) fn take_rest(&mut self) -> &'a [u8] {
         core::mem::take(&mut self.rest)
     }

@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 
 use super::plan::EncodedTransaction;
 use super::{Calls, TransactionError};
-use crate::actor::call::ask_log::{Effect, Fate, LoggedAsk};
+use crate::actor::call::ask_log::{Effect, Fate, LoggedAsk, WatchedAsk};
 use crate::actor::call::caller_scope::{NotACall, NotSentUseScope, keep_caller};
 use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
@@ -131,8 +131,12 @@ impl<T, E> Transaction<T, E> {
         #[cfg(feature = "http")]
         let key = key.or_else(|| {
             let keys = crate::actor::call::message_context::request_keys()?;
-            Some(keys.for_transaction())
+            Some(keys.for_transaction(encoded.identify()))
         });
+        #[cfg(feature = "http")]
+        let attempt = crate::actor::call::request_keys::take_attempt().map(WatchedAsk::OfRoute);
+        #[cfg(not(feature = "http"))]
+        let attempt = None;
         if let Some(key) = &key {
             let checked = check_idempotency_key(key);
             checked.map_err(|error| TransactionError::InvalidKey(error.detail().clone()))?;
@@ -146,8 +150,9 @@ impl<T, E> Transaction<T, E> {
         } else {
             None
         };
-        let mut logged = log.map(|log| LoggedAsk::new(log, "transaction", Effect::Always));
-        logged.iter_mut().for_each(LoggedAsk::begin);
+        let logged = log.map(|log| LoggedAsk::new(log, "transaction", Effect::UnlessRefused));
+        let mut logged = logged.map(WatchedAsk::OfHandler).or(attempt);
+        logged.iter_mut().for_each(WatchedAsk::begin);
 
         let mut call = begin.call(key).with_origin(Origin::current());
         let reply = encoded_reply(&mut call);
@@ -176,6 +181,7 @@ impl<T, E> Transaction<T, E> {
             logged.end(match result {
                 Ok(_) => Fate::Handled,
                 Err(TransactionError::OutcomeUnknown(_)) => Fate::Unknown,
+                Err(TransactionError::Handler { .. }) => Fate::Refused,
                 Err(_) => Fate::NotHandled,
             });
         }

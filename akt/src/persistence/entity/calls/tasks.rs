@@ -25,29 +25,6 @@ use crate::persistence::store::{Record, millis};
 use crate::persistence::task_failure::{Failure, Policy, TaskErrorKind};
 use crate::wire::{AlignedBuffer, EncodeError};
 
-/// Ends a start hook that has left the stored fields unchanged. Unless it has emitted an event, the
-/// next activation sees the same state, and starts the same tasks. Warns once for each kind.
-pub(crate) fn warn_of_repeated_task(entity: &Entity) {
-    let core = entity.core();
-    let changes = core.changes();
-    let is_repeated = changes.events().is_empty()
-        && changes
-            .record_names()
-            .any(|name| name_in(name).is_some() && changes.record(name).is_some());
-    drop(core);
-    if is_repeated
-        && entity
-            .system
-            .is_first_warning("repeated task", &entity.id.kind)
-    {
-        tracing::warn!(
-            entity = ?entity.path(),
-            "a start hook starts a task without changing the state, so each activation replaces \
-             the task; note in a stored field that it has started"
-        );
-    }
-}
-
 /// Handles a task's due record, and returns the record of the next check.
 pub(crate) fn check_task(
     entity: &Entity,

@@ -250,8 +250,13 @@ impl Core {
     /// it changes the state too.
     fn drop_repeated_sends(&mut self) {
         let changes = &mut self.step.changes;
-        if matches!(self.step.origin, StepOrigin::StartHook { is_rebuild: true })
-            && changes.snapshot().is_none()
+        if matches!(
+            self.step.origin,
+            StepOrigin::StartHook {
+                is_rebuild: true,
+                ..
+            }
+        ) && changes.snapshot().is_none()
             && changes.events().is_empty()
         {
             changes.revert_puts(|record| RecordKind::Send.matches(&record.name));

@@ -21,6 +21,7 @@ use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES};
 use crate::persistence::DurableOptions;
 use crate::persistence::entity::fields::indexes::IndexedValues;
 use crate::persistence::entity::fields::undo::{Discard, Undo};
+use crate::persistence::records::format::rejected;
 use crate::persistence::store::{Record, unavailable};
 
 #[derive(Default)]
@@ -55,6 +56,8 @@ pub(super) enum StepOrigin {
     /// After an abort, the start hooks run again only for the transient fields.
     StartHook {
         is_rebuild: bool,
+        /// The handler of a durable send that must not be repeated.
+        send: Option<&'static str>,
     },
     /// A keyed call or a task's report.
     Opened,
@@ -214,7 +217,10 @@ impl Core {
         let step = &mut self.step;
         if access == Access::Start {
             let is_rebuild = matches!(step.origin, StepOrigin::Rebuilt);
-            step.origin = StepOrigin::StartHook { is_rebuild };
+            step.origin = StepOrigin::StartHook {
+                is_rebuild,
+                send: None,
+            };
         }
         let undoable = if step.transaction().is_some() {
             Some(Undoable::Transaction(step.undone.clone()))
@@ -283,6 +289,29 @@ impl Core {
 
     pub(crate) fn delete_state(&mut self) {
         self.step.deleted_after = Some(self.step.changes.events().len());
+    }
+
+    /// Notes a durable send to a handler that is not idempotent.
+    pub(crate) fn note_send(&mut self, method: &'static str) {
+        if let StepOrigin::StartHook { send, .. } = &mut self.step.origin {
+            *send = Some(method);
+        }
+    }
+
+    /// Fails for a start hook that makes such a send and leaves the state as it was. The next activation would
+    /// find the same state, and so make the send again.
+    pub(crate) fn check_start_send(&self, encoded: &Encoded) -> Result<(), StoreError> {
+        let is_unchanged =
+            encoded.changes.snapshot().is_none() && self.step.changes.events().is_empty();
+        match self.step.origin {
+            StepOrigin::StartHook {
+                send: Some(method), ..
+            } if is_unchanged => Err(rejected(format!(
+                "a start hook would repeat its durable send to `{method}` at each activation; note the send in a \
+                 stored field, or mark that handler `idempotent`"
+            ))),
+            _ => Ok(()),
+        }
     }
 
     pub(crate) fn note_told(&mut self, actor: u64) {

@@ -5,11 +5,8 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::wire::document::{Document, Member, Structure};
+use crate::wire::document::{Document, Member, Path, Structure, by_key, extra_paths, pair};
 use crate::wire::named::audit::{CodedValue, Digest};
-
-/// The names from the root of a document to a field. The elements of a list have the path of the list.
-type Path = Vec<String>;
 
 /// What becomes of a codec's value.
 pub(super) enum Grafted {
@@ -38,7 +35,7 @@ pub(in crate::wire::named) fn has_ignored_part(
 
 /// Returns `changed` with the fields of `value` that the codec has ignored, except for the `dropped` ones.
 pub(super) fn graft(value: &CodedValue, dropped: &BTreeSet<String>, changed: &[u8]) -> Grafted {
-    let Some(Structure { parse, write }) = value.codec.structure else {
+    let Some(Structure { parse, write, .. }) = value.codec.structure else {
         return Grafted::Opaque;
     };
     let (Some(stored), Some(known), Some(document)) =
@@ -73,68 +70,6 @@ pub(super) fn graft(value: &CodedValue, dropped: &BTreeSet<String>, changed: &[u
     match with(&paths, document) {
         (bytes, unclear) if unclear.is_empty() => Grafted::Kept(bytes),
         (_, unclear) => Grafted::Unclear(unclear),
-    }
-}
-
-fn by_key(members: &[Member]) -> HashMap<&[u8], &Document> {
-    members.iter().map(|it| (&*it.key, &it.value)).collect()
-}
-
-/// Returns the paths of the fields that only `stored` has.
-fn extra_paths(stored: &Document, known: &Document) -> BTreeSet<Path> {
-    let mut paths = BTreeSet::new();
-    let mut pending = vec![(stored, known, Path::new())];
-    while let Some((stored, known, path)) = pending.pop() {
-        match (stored, known) {
-            (Document::Fields(stored), Document::Fields(known)) => {
-                let known = by_key(known);
-                for member in stored {
-                    let path = || [path.as_slice(), std::slice::from_ref(&member.name)].concat();
-                    match known.get(&*member.key) {
-                        Some(known) if **known == member.value => {}
-                        Some(known) => pending.push((&member.value, known, path())),
-                        None => drop(paths.insert(path())),
-                    }
-                }
-            }
-            (Document::List(stored), Document::List(known)) => {
-                let pairs = pair(stored, known).into_iter();
-                pending.extend(pairs.map(|(stored, known)| (stored, known, path.clone())));
-            }
-            _ => {}
-        }
-    }
-    paths
-}
-
-/// Pairs each stored element with what it was read as. The elements of a set have another order each time.
-fn pair<'a>(stored: &'a [Document], known: &'a [Document]) -> Vec<(&'a Document, &'a Document)> {
-    let mut pairs: Vec<_> = stored.iter().zip(known).collect();
-    let (strays, mut others): (Vec<_>, Vec<_>) = pairs
-        .extract_if(.., |(stored, known)| !agree(stored, known))
-        .unzip();
-    let mut unmatched = Vec::new();
-    for stored in strays {
-        match others.iter().position(|known| agree(stored, known)) {
-            Some(index) => pairs.push((stored, others.remove(index))),
-            None => unmatched.push(stored),
-        }
-    }
-    // The type writes these in another form than it has read them.
-    pairs.extend(unmatched.into_iter().zip(others));
-    pairs
-}
-
-/// Returns `true` if the two have the same values in the fields that both have, apart from lists.
-fn agree(stored: &Document, known: &Document) -> bool {
-    match (stored, known) {
-        (Document::Fields(stored), Document::Fields(known)) => {
-            let known = by_key(known);
-            let agrees = |it: &Member| known.get(&*it.key).is_none_or(|k| agree(&it.value, k));
-            stored.iter().all(agrees)
-        }
-        (Document::List(stored), Document::List(known)) => stored.len() == known.len(),
-        _ => stored == known,
     }
 }
 
