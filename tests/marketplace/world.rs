@@ -98,6 +98,8 @@ pub struct Facts {
     /// What users were told about their changes to the catalog.
     pub verdicts: Vec<Verdict>,
     pub fenced_reads: u32,
+    /// The operations whose receipts were acknowledged, by wallet.
+    pub receipts: BTreeMap<u64, Vec<OpId>>,
     /// The pages that tasks have begun.
     pub printed: Vec<Page>,
     /// The pages after which a checkpoint was acknowledged.

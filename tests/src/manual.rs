@@ -86,6 +86,9 @@ mod persistence {}
 #[doc = include_str!("../../docs/modeling.md")]
 mod modeling {}
 
+#[doc = include_str!("../../docs/high-rate-state.md")]
+mod high_rate_state {}
+
 #[doc = include_str!("../../docs/collections.md")]
 mod collections {}
 

@@ -279,6 +279,9 @@ codes! {
     NO_STORED_NAME "AKT0104" "durable type has no name"
         "Data is stored under the type's `name`. A name that followed the package and the type would \
          change in a refactoring, and leave the data behind."
+    UNDECLARED_CACHE "AKT0105" "an undone handler may change a transient field"
+        "An `Err`, an aborted transaction or a lost unique value restores only the stored fields. Mark a \
+         field that does not depend on them `#[transient(keep)]`, and repair a cache in `#[on(abort)]`."
     NOT_HTTP "AKT0110" "type cannot cross HTTP"
         "The arguments and the reply of a `#[handler(http)]` must be plain data. An actor reference \
          or a nested stream has no JSON form. Pass a grain's key instead of its reference."

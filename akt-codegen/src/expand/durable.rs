@@ -101,8 +101,11 @@ fn options(durable: &Durable) -> TokenStream {
     };
     let max_age = max_age
         .map(|age| quote!(__options.idempotency_max_age = ::core::option::Option::Some(#age);));
+    let names = &durable.caches;
+    let caches = (!names.is_empty()).then(|| quote!(__options.caches = &[#(#names),*];));
     quote! {
         #collections
+        #caches
         __options.has_events = #has_events;
         #(__options.#flags = true;)*
         #(#numbers)*

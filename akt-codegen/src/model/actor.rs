@@ -48,6 +48,8 @@ pub(crate) struct Durable {
     pub(crate) idempotency_max_age: Option<MaxAge>,
     pub(crate) has_complete_history: bool,
     pub(crate) transient: Vec<super::message::Field>,
+    /// The names of the transient fields without `keep`.
+    pub(crate) caches: Vec<String>,
     /// The struct without its transient fields. It is stored as this message would be.
     pub(crate) state: super::message::Message,
 }

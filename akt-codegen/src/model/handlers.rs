@@ -212,6 +212,13 @@ pub(crate) struct Method {
     pub(crate) signature: Signature,
     pub(crate) receiver: Receiver,
     pub(crate) parameters: Vec<Parameter>,
+    pub(crate) used_fields: UsedFields,
+}
+
+/// The fields of `self` that a method may read or change.
+pub(crate) enum UsedFields {
+    Named(std::collections::BTreeSet<String>),
+    All,
 }
 
 impl Method {

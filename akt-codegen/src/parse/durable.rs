@@ -84,12 +84,15 @@ pub(crate) fn durable(
     };
     let mut state = message::with_options(options, akt.clone(), item, diagnostics)?;
     let mut transient = Vec::new();
+    let mut caches = Vec::new();
     if let Shape::Struct(fields) = &mut state.shape {
         let mut declared = data.fields.iter();
-        transient.extend(fields.extract_if(.., |_| {
-            declared
-                .next()
-                .is_some_and(|field| is_transient(field, diagnostics))
+        transient.extend(fields.extract_if(.., |field| {
+            let kind = declared.next().and_then(|it| transience(it, diagnostics));
+            if kind == Some(Transient::Cache) {
+                caches.push(field.name.clone());
+            }
+            kind.is_some()
         }));
         fields
             .iter_mut()
@@ -103,6 +106,7 @@ pub(crate) fn durable(
         idempotency_max_age,
         has_complete_history,
         transient,
+        caches,
         state,
     })
 }
@@ -138,15 +142,29 @@ fn report_without_events(options: &Options, name: &str, diagnostics: &mut Diagno
     }
 }
 
-fn is_transient(field: &syn::Field, diagnostics: &mut Diagnostics) -> bool {
-    field.attrs.iter().any(|attribute| {
-        let is_ours = attribute.path().is_ident("transient");
-        if is_ours && !matches!(attribute.meta, Meta::Path(_)) {
-            let text = "`#[transient]` takes no arguments";
-            diagnostics.report(&Code::BAD_VALUE, attribute, text, "write `#[transient]`");
-        }
-        is_ours
-    })
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Transient {
+    /// `#[transient]`
+    Cache,
+    /// `#[transient(keep)]`
+    Kept,
+}
+
+fn transience(field: &syn::Field, diagnostics: &mut Diagnostics) -> Option<Transient> {
+    let mut attributes = field.attrs.iter();
+    let attribute = attributes.find(|attribute| attribute.path().is_ident("transient"))?;
+    if matches!(attribute.meta, Meta::Path(_)) {
+        return Some(Transient::Cache);
+    }
+    if !attribute
+        .parse_args()
+        .is_ok_and(|it: syn::Ident| it == "keep")
+    {
+        let text = "the only option of `#[transient]` is `keep`";
+        let help = "write `#[transient]` or `#[transient(keep)]`";
+        diagnostics.report(&Code::BAD_VALUE, attribute, text, help);
+    }
+    Some(Transient::Kept)
 }
 
 /// Removes the field attributes that the `durable` option reads.

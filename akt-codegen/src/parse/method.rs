@@ -32,6 +32,7 @@ pub(crate) fn method(raw: RawMethod, self_ty: &Type, akt: &TokenStream) -> Metho
     Method {
         forwarded: ForwardedAttrs::from(&raw.attributes),
         vis: raw.vis.to_token_stream(),
+        used_fields: super::used_fields::used_fields(&raw.body),
         signature: raw.signature,
         receiver,
         parameters,

@@ -28,4 +28,5 @@ mod serde;
 pub(crate) mod specialization;
 mod status;
 pub(crate) mod surrogate;
+pub(crate) mod used_fields;
 mod via;

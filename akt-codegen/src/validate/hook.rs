@@ -210,7 +210,7 @@ fn transient_has_events(model: &Handlers, diagnostics: &mut Diagnostics) {
                 &Code::EVENTS_INCOMPLETE,
                 transient,
                 "`transient` applies only to an actor with an `#[on(event)]` hook",
-                "remove `transient`",
+                "remove it; a `&mut self` handler that changes no stored field causes no write",
             );
         }
     }

@@ -11,6 +11,7 @@ pub use ::std;
 pub use akt_macros::{actor, for_derives, grain, implement, join_parts, message};
 pub use rkyv;
 
+pub use crate::actor::step::may_change_cache;
 pub use crate::actor::{
     Accepts, Actor, ActorRef, ActorSpec, AddHandlerAttributeToTheMethod, Answering, BehaviorState,
     Call, CallInfo, CallTheHandlerByItsName, CloneProbe, Codec, ContextOf, Contract, ContractRef,

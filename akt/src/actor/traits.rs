@@ -120,6 +120,10 @@ pub trait Protocol: Sized + 'static {
     #[doc(hidden)]
     const CHECKS_CALLER: bool = false;
 
+    /// Whether the actor lacks an abort hook, although an aborted handler may have changed a cache.
+    #[doc(hidden)]
+    const NEEDS_ABORT_HOOK: bool = false;
+
     /// Whether any handler is marked `inline`.
     #[doc(hidden)]
     const INLINE: bool = false;

@@ -221,6 +221,7 @@ impl Driver {
         if let Some(node) = crashed {
             warn!(%node, "a member has crashed: its host refuses the packets of all members");
             self.view.handle_crash(node);
+            *self.membership.crashed.lock() = Some(node);
             // First, so that the callers that fail next retry at the new owners.
             self.publish();
             self.wire.carrier.crashed(node);

@@ -415,6 +415,11 @@ impl Cluster {
         self.shared.membership.snapshot()
     }
 
+    /// Returns, once, the last member that was marked down because its host refused all packets.
+    pub(crate) fn take_crashed(&self) -> Option<NodeId> {
+        self.shared.membership.crashed.lock().take()
+    }
+
     pub(crate) fn set_hosted_kinds(
         &self,
         kinds: Vec<(NodeId, Vec<KindId>)>,

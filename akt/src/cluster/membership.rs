@@ -59,6 +59,8 @@ pub(crate) struct Membership {
     pub(super) is_starved: AtomicBool,
     /// The member whose host refuses the packets of all others, until it is marked down.
     pub(super) crash_suspect: watch::Sender<Option<NodeId>>,
+    /// The last member that was marked down for its host's refusals, until the grain service takes it.
+    pub(super) crashed: Mutex<Option<NodeId>>,
     /// Runs once the snapshot shows this node as withdrawn, before the other members are told.
     pub(super) on_withdrawal: OnceLock<Box<dyn Fn() + Send + Sync>>,
 }
@@ -89,6 +91,7 @@ impl Membership {
             unreachable: Mutex::default(),
             is_starved: AtomicBool::new(false),
             crash_suspect: watch::Sender::default(),
+            crashed: Mutex::default(),
             on_withdrawal: OnceLock::new(),
         }
     }

@@ -324,7 +324,7 @@ impl<A: Actor> TimerSetup<'_, A> {
             table: Box::new(cron.clone()),
         };
         let scheduler = self.ctx.system().scheduler();
-        if let Some(calendar) = scheduler.calendar(plan, self.catch_up, format!("{cron:?}")) {
+        if let Some(calendar) = scheduler.calendar(plan, self.catch_up) {
             return self.follow(calendar, call);
         }
         tracing::warn!(

@@ -311,7 +311,8 @@ impl<G: Grain> GrainKind<G> {
             is_by_slice: G::DURABILITY.is_some_and(|durable| stores_events(durable.options)),
             #[cfg(not(feature = "persistence"))]
             is_by_slice: false,
-            kept: None,
+            // akt 0.1 has listed durable grains in the control log too.
+            kept: G::DURABILITY.map(|_| KeptKeys::default()),
             home: None,
             max_active: None,
             is_evictable: None,
@@ -370,7 +371,7 @@ impl<G: Grain> GrainKind<G> {
     }
 
     /// Lets grains of this kind [stay active](crate::actor::Ctx::keep_alive) without being called.
-    /// Set it on every host of the kind.
+    /// Set it on every host of the kind. A durable kind does not need it.
     ///
     /// Hosts read the list of such grains every second, so one can be activated for a second after its
     /// removal.

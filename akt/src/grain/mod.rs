@@ -48,6 +48,7 @@ pub(crate) mod directory;
 pub(crate) mod durable;
 mod handle;
 mod handoff;
+mod keep_alive;
 mod kind;
 pub mod live;
 mod measures;

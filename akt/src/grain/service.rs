@@ -272,8 +272,7 @@ impl Service {
             super::schedule::run(service()).boxed(),
         ];
         if self.hosts.values().any(|host| host.kept().is_some()) {
-            tasks.push(keep_alive::read_list(service()).boxed());
-            tasks.push(keep_alive::reactivate(service()).boxed());
+            tasks.push(keep_alive::run(service()).boxed());
         }
         if coordinator.hosting.has_strict {
             tasks.push(handoff::follow_placement(service()).boxed());

@@ -7,7 +7,9 @@
 //! If events may be missing, the snapshot is the only copy, so it keeps them and marks them as stale.
 
 use std::collections::BTreeSet;
+use std::hash::{BuildHasher, RandomState};
 use std::mem::take;
+use std::sync::LazyLock;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -42,6 +44,22 @@ const STALE: &str = "akt.stale.";
 pub(super) struct Carried {
     extras: Option<Box<Extras>>,
     origin: Origin,
+    /// Identifies the state that the store has once the pending writes are committed.
+    stored: StateDigest,
+}
+
+/// A hash of an encoded state. The default matches none.
+#[derive(Default, Clone, Copy, PartialEq, Eq)]
+pub(super) struct StateDigest([u64; 2]);
+
+impl StateDigest {
+    pub(super) fn of(encoded: &[u8]) -> Self {
+        // With a known seed, a user could construct a change that is not written.
+        static SEED: LazyLock<u64> = LazyLock::new(|| RandomState::new().hash_one(()));
+        let hash = xxhash_rust::xxh3::xxh3_128_with_seed(encoded, *SEED);
+        #[allow(clippy::cast_possible_truncation, reason = "it takes both halves")]
+        Self([hash as u64, (hash >> 64) as u64])
+    }
 }
 
 /// What most states do not have.
@@ -61,6 +79,20 @@ struct Extras {
 }
 
 impl Carried {
+    /// Returns `true` if writing the state with this digest would change nothing in the store.
+    pub(super) fn is_stored(&self, state: StateDigest) -> bool {
+        let has_repairs = self.extras.as_ref().is_some_and(|it| {
+            !it.unsent_indexes.is_empty()
+                || !it.outdated_indexes.is_empty()
+                || it.erase_from.is_some()
+        });
+        self.stored == state && !has_repairs
+    }
+
+    pub(super) fn set_stored(&mut self, state: StateDigest) {
+        self.stored = state;
+    }
+
     pub(super) fn add_unsent_index(&mut self, name: &'static str) {
         self.extras
             .get_or_insert_default()
@@ -113,7 +145,7 @@ impl Carried {
         }
     }
 
-    fn has_unknown(&self) -> bool {
+    pub(super) fn has_unknown(&self) -> bool {
         self.extras.as_ref().is_some_and(|it| it.unknown.is_some())
     }
 
@@ -312,6 +344,7 @@ impl<'a> Snapshots<'a> {
             }
             self.carried.lock().set_unknown(unknown);
             self.carried.lock().origin = Origin::StoredState;
+            self.carried.lock().stored = StateDigest::of(state);
             return Ok(snapshot.event);
         }
 

@@ -71,6 +71,8 @@ pub struct DurableOptions {
     /// `Duration::MAX` keeps keys forever, and `None` selects the default of 30 days.
     pub idempotency_max_age: Option<Duration>,
     pub has_transient_fields: bool,
+    /// The transient fields without `keep`.
+    pub caches: &'static [&'static str],
     pub describe: fn(&mut StoredSchema),
 }
 
@@ -88,6 +90,7 @@ impl DurableOptions {
         keep_events: u64::MAX,
         idempotency_max_age: None,
         has_transient_fields: false,
+        caches: &[],
         describe: |_| {},
     };
 }
@@ -100,6 +103,8 @@ pub const fn durability<A: Durable>() -> Option<Durability<A>> {
         describe: A::describe_stored,
         options: const { &A::OPTIONS },
         has_transient_fields: A::OPTIONS.has_transient_fields,
+        caches: A::OPTIONS.caches,
+        has_unique_index: A::OPTIONS.has_unique_index(),
         open: |actor, methods, previous| {
             Ok(Entity::new(
                 actor,

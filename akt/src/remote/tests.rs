@@ -457,6 +457,7 @@ async fn peer_is_refused_a_malformed_kind_and_one_that_is_only_for_members() {
                     | CallKind::Wake { .. }
                     | CallKind::Save
                     | CallKind::EraseDropped
+                    | CallKind::KeepAlive(_)
             );
             let body = call::kind::tests::encoded(&kind);
             let expected = match is_internal && permissions != Permissions::MEMBER {

@@ -54,27 +54,27 @@ pub struct Host<S: Saga> {
     timeline: Vec<Entry>,
     remains: Option<Remains>,
     first_input: Option<FirstInput>,
-    #[transient]
+    #[transient(keep)]
     steps: StepRecords,
     /// The mutex only makes the grain `Sync`.
-    #[transient]
+    #[transient(keep)]
     function: Mutex<Function>,
     /// The due time of the reminder, if this activation has set it and it has not fired.
-    #[transient]
+    #[transient(keep)]
     wake: Option<u64>,
     /// The page of signals to load when that reminder fires.
-    #[transient]
+    #[transient(keep)]
     awaited_page: Option<Page>,
     /// Transient on purpose: a task ends with its activation, and the next one must restart it.
-    #[transient]
+    #[transient(keep)]
     task_token: Option<u64>,
-    #[transient]
+    #[transient(keep)]
     key_record: Option<KeyRecordSlot>,
-    #[transient]
+    #[transient(keep)]
     awaited_response: Option<AwaitedResponse>,
-    #[transient]
+    #[transient(keep)]
     waiters: Mutex<Vec<Reply<State>>>,
-    #[transient]
+    #[transient(keep)]
     kind: PhantomData<fn() -> S>,
 }
 

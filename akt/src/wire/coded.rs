@@ -79,6 +79,10 @@ pub trait MessageCodec<T> {
     #[doc(hidden)]
     const IS_ADDRESS: bool = false;
 
+    /// Whether every value is read as its default.
+    #[doc(hidden)]
+    const SKIPS_VALUE: bool = false;
+
     /// Lets a stored value keep the fields that `decode` ignores.
     #[doc(hidden)]
     const STRUCTURE: Option<Structure> = None;
@@ -192,6 +196,8 @@ pub struct Protobuf;
 pub trait Coded: Sized + Send + 'static {
     /// The stable name of the type.
     const NAME: &'static str;
+    /// Whether a field has `#[serde(skip)]`.
+    const SKIPS_FIELD: bool = false;
     /// The codec that serializes the type.
     type Codec: MessageCodec<Self>;
 }
@@ -314,6 +320,7 @@ pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
 
 /// `Schema::put` of a type with a codec.
 pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
+    out.has_skipped_data |= T::SKIPS_FIELD;
     // The caller visits the fields itself, so `visit` would call it again.
     match out.purpose() {
         Purpose::Check => out.inside_codec(|out| T::Codec::run_checks(value, out)),
@@ -335,7 +342,7 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
     if out.purpose() == Purpose::Depth {
         return;
     }
-    out.has_coded_value |= !C::IS_ADDRESS;
+    out.has_skipped_data |= C::SKIPS_VALUE;
     let result = if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
         out.mark_coded_order();
         C::put_comparable(value, out)

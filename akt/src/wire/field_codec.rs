@@ -35,6 +35,7 @@ pub struct SkipCodec;
 impl<T: Default> MessageCodec<T> for SkipCodec {
     // It writes JSON, so that the HTTP API and the operators' tools can show the field.
     const NAME: &'static str = "json";
+    const SKIPS_VALUE: bool = true;
 
     fn encode(_: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         out.extend_from_slice(b"null");

@@ -31,7 +31,7 @@ pub(crate) fn register(builder: NodeBuilder, here: u16) -> NodeBuilder {
 #[grain(key = (u64, Tail), name = "flights.durable.Aircraft", durable)]
 #[derive(Debug, Default)]
 pub(crate) struct Aircraft {
-    #[transient]
+    #[transient(keep)]
     here: u16,
     tally: AircraftTally,
     calls: Calls,
@@ -65,7 +65,7 @@ impl Aircraft {
 #[grain(key = (u64, code::Airport), name = "flights.durable.Airport", durable)]
 #[derive(Debug, Default)]
 pub(crate) struct Airport {
-    #[transient]
+    #[transient(keep)]
     here: u16,
     tally: AirportTally,
     calls: Calls,
@@ -98,7 +98,7 @@ impl Airport {
 #[grain(key = (u64, code::Carrier), name = "flights.durable.Carrier", durable)]
 #[derive(Debug, Default)]
 pub(crate) struct Carrier {
-    #[transient]
+    #[transient(keep)]
     here: u16,
     tally: CarrierTally,
     calls: Calls,

@@ -132,6 +132,12 @@ mod examples {
     }
 
     #[test]
+    fn fleet_prints_expected_output() {
+        let printed = printed(env!("CARGO_BIN_EXE_fleet"));
+        assert_eq!(printed, promised("durable/fleet.rs"));
+    }
+
+    #[test]
     fn simulation_prints_expected_output() {
         let printed = printed(env!("CARGO_BIN_EXE_simulation"));
         assert_eq!(printed, promised("distributed/simulation.rs"));

@@ -21,7 +21,7 @@ const KEYS: Range<u64> = 0..12;
 #[derive(Default)]
 struct Tally {
     total: u64,
-    #[transient]
+    #[transient(keep)]
     waiters: Mutex<Vec<Reply<u64>>>,
 }
 
@@ -256,7 +256,7 @@ fn only_one_of_two_joiners_without_a_link_becomes_a_host() {
 #[derive(Default)]
 struct Metronome {
     ticks: u64,
-    #[transient]
+    #[transient(keep)]
     log: Log,
 }
 

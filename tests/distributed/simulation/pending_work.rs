@@ -15,7 +15,7 @@ struct Worker {
     ticks: u32,
     /// How each pipe has ended.
     results: Vec<String>,
-    #[transient]
+    #[transient(keep)]
     listener: Option<StreamSender<u32>>,
 }
 

@@ -193,10 +193,10 @@ impl Other {
 #[grain(key = u64, name = "Owner", durable, consistency = strict, factory, idle = "5s")]
 struct Owner {
     changes: u32,
-    #[transient]
+    #[transient(keep)]
     tally: Tally,
     /// Nothing ticks, so that the grain is passivated.
-    #[transient]
+    #[transient(keep)]
     is_quiet: bool,
 }
 

@@ -13,7 +13,7 @@ use crate::world::{Mark, SECOND, World, pass};
 #[derive(Default)]
 pub struct Shop {
     entries: Vec<Entry>,
-    #[transient]
+    #[transient(keep)]
     questions: BTreeMap<OpId, Reply<()>>,
 }
 

@@ -65,6 +65,11 @@ impl Wallet {
 
 #[handlers]
 impl Wallet {
+    #[on(abort)]
+    fn forget_count(&mut self) {
+        self.cached_count = None;
+    }
+
     #[on(call)]
     fn check(&self, call: &CallInfo) -> bool {
         let until = call.caller().claim(GUEST_UNTIL);

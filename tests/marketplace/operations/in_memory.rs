@@ -16,7 +16,7 @@ fn may_be_reset(user: &User) -> bool {
     is_reset || !user.world.is_healthy_since(user.began)
 }
 
-/// Timers and behavior states do not prevent passivation.
+/// Behavior states do not prevent passivation.
 fn may_be_gone(user: &User) -> bool {
     may_be_reset(user)
         || user
@@ -55,7 +55,7 @@ pub async fn timer(user: &mut User) -> Checked<Outcome> {
     let delay = user.seconds_up_to(4);
     user.ask(|| user.shop.set_timer(user.op, delay)).await?;
     user.watch("a timer fires", delay, || {
-        has_effect(user) || may_be_gone(user)
+        has_effect(user) || may_be_reset(user)
     })
     .await?;
     let is_early = has_effect(user) && user.world.now() + TOLERANCE < user.began + delay;

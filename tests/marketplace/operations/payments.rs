@@ -61,12 +61,28 @@ pub async fn keyed_call(user: &mut User) -> Checked<Outcome> {
             http::post_receipt(user).await
         }
     };
+    audit_read(user).await?;
     post().await?;
+    let wallet = user.keys.wallet;
+    user.world.facts().receipts.entry(wallet).or_default().push(user.op);
     if let Some(delay) = repeat {
         pass(delay).await;
         post().await?;
     }
     Ok(Outcome::Posted(vec![Leg::Receipt]))
+}
+
+/// Reads the wallet before the user's own write, which would end a stale activation.
+async fn audit_read(user: &User) -> Checked {
+    let acknowledged = user.world.facts().receipts.get(&user.keys.wallet).cloned();
+    let Some(acknowledged) = acknowledged else {
+        return Ok(());
+    };
+    let entries = user.ask(|| user.wallet.entries()).await?;
+    let missing = acknowledged.into_iter().find(|op| {
+        entries.iter().all(|entry| entry.op != *op) && !user.world.is_marked(Mark::Lost(*op))
+    });
+    ensure(missing.is_none(), "a read sees every acknowledged write", missing)
 }
 
 fn note_bank_reply(user: &User, is_reviewed: bool) {

@@ -49,7 +49,7 @@ pub enum Refusal {
 #[derive(Default)]
 pub struct Account {
     balance: u64,
-    #[transient]
+    #[transient(keep)]
     views: u32,
 }
 

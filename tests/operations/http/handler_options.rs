@@ -18,7 +18,7 @@ use crate::http::fixtures::{PHRASE, Server, Shared, bare, member, runtime};
 #[derive(Default)]
 struct Desk {
     handled: Vec<String>,
-    #[transient]
+    #[transient(keep)]
     unanswered: Vec<Reply<()>>,
 }
 

@@ -15,157 +15,153 @@ const HOUR: Duration = Duration::from_hours(1);
 /// Grains of one kind are locked in the order of their keys, so this one declines last.
 const DECLINER: u64 = 200;
 
-macro_rules! room {
-    ($room:ident, $name:literal, $state:ident, $($hook:tt)*) => {
-        #[grain(key = u64, name = $name, durable, states(Open, Frozen))]
-        #[derive(Default)]
-        struct $room {
-            balance: u64,
-            notes: Vec<String>,
-            /// Twice the balance.
-            #[transient]
-            cache: u64,
-            #[transient]
-            listener: Option<StreamSender<u64>>,
-            #[transient]
-            waiting: Option<Reply<u64>>,
-            #[transient]
-            pipe: Option<WaitId>,
-        }
-
-        #[handlers]
-        impl $room {
-            $($hook)*
-
-            #[on(start)]
-            fn start(&mut self, ctx: &mut Ctx<Self>) {
-                self.cache = 2 * self.balance;
-                ctx.timer("hourly").every(HOUR, |me| me.note("hourly".into()));
-            }
-
-            #[handler]
-            pub fn add(&mut self, amount: u64) {
-                self.balance += amount;
-                self.cache = 2 * self.balance;
-            }
-
-            #[handler]
-            pub fn decline(&self) -> Result<(), String> {
-                Err("no".to_owned())
-            }
-
-            #[handler]
-            pub fn crash(&self) {
-                panic!("planned");
-            }
-
-            #[handler]
-            pub fn note(&mut self, text: String) {
-                self.notes.push(text);
-            }
-
-            #[handler]
-            pub fn freeze(&self, ctx: &mut Ctx<Self>) {
-                ctx.become_($state::Frozen);
-            }
-
-            /// Starts a pipe, which ends when the test opens the latch.
-            #[handler]
-            pub fn listen(&mut self, ctx: &mut Ctx<Self>) -> Streaming<u64> {
-                let latch = ctx.system().extension::<Latch>().unwrap();
-                let pipe = ctx.pipe(async move { latch.wait().await });
-                self.pipe = Some(pipe.tell(|me, _| me.finish()));
-                let (sender, stream) = Streaming::channel(1);
-                self.listener = Some(sender);
-                stream
-            }
-
-            #[handler]
-            pub fn wait(&mut self, reply: Reply<u64>) {
-                self.waiting = Some(reply);
-            }
-
-            #[handler]
-            pub fn finish(&mut self) {
-                self.notes.push("piped".to_owned());
-                if let Some((listener, reply)) = self.listener.take().zip(self.waiting.take()) {
-                    listener.try_send(self.balance).unwrap();
-                    reply.ok(self.balance);
-                }
-            }
-
-            #[handler]
-            pub fn schedule(&self, text: String, ctx: &mut Ctx<Self>) {
-                let note = |kind| format!("{text} {kind}");
-                ctx.timer("once").after(secs(10), |me| me.note(note("timer")));
-                ctx.reminder("once").once(secs(20), |me| me.note(note("reminder")));
-                ctx.this().note(note("schedule")).after(secs(30)).unwrap();
-            }
-
-            /// Changes all that a handler can change without `&mut self`.
-            #[handler]
-            pub fn disturb(&self, ctx: &mut Ctx<Self>) {
-                ctx.cancel_timers();
-                self.schedule("disturbed".into(), ctx);
-                self.pipe.map(|pipe| ctx.cancel(pipe));
-                self.listener.as_ref().map(|listener| listener.try_send(999));
-                ctx.pipe(async {}).tell(|me, _| me.note("disturbed pipe".into()));
-                ctx.unstash_all();
-                let me = ctx.this();
-                ctx.stash(me.note("disturbed stash".into())).unwrap();
-                ctx.become_($state::Open);
-                ctx.delete_state();
-            }
-
-            #[handler]
-            pub fn stash(&self, ctx: &mut Ctx<Self>) {
-                let me = ctx.this();
-                ctx.stash(me.note("stash".into())).unwrap();
-            }
-
-            #[handler]
-            pub fn unstash(&self, ctx: &mut Ctx<Self>) {
-                ctx.unstash_all();
-            }
-
-            #[handler]
-            pub fn overdraw(&self, ctx: &mut Ctx<Self>) {
-                let other = ctx.grain::<Self>(DECLINER);
-                let transaction = ctx.system().transaction((ctx.this().decline(), other.add(1)));
-                let pipe = ctx.pipe(transaction.into_future());
-                pipe.tell(|me, result| me.note(result.unwrap().unwrap_err().to_string()));
-            }
-
-            #[handler]
-            pub fn send(&self, to: u64, ctx: &mut Ctx<Self>) {
-                let to = ctx.grain::<Self>(to);
-                ctx.send_durable(to.note("sent".into()));
-            }
-
-            #[handler]
-            pub fn view(&self, ctx: &Ctx<Self>) -> View {
-                View {
-                    balance: self.balance,
-                    cache: self.cache,
-                    notes: self.notes.clone(),
-                    is_frozen: ctx.state() == $state::Frozen,
-                    restarts: ctx.restarts(),
-                }
-            }
-        }
-    };
+#[grain(key = u64, name = "akt-tests.Room", durable, states(Open, Frozen))]
+#[derive(Default)]
+struct Room {
+    balance: u64,
+    notes: Vec<String>,
+    /// Twice the balance.
+    #[transient]
+    cache: u64,
+    #[transient]
+    listener: Option<StreamSender<u64>>,
+    #[transient]
+    waiting: Option<Reply<u64>>,
+    #[transient]
+    pipe: Option<WaitId>,
 }
 
-room!(Room, "akt-tests.Room", RoomState,);
-room!(
-    Hooked,
-    "akt-tests.Hooked",
-    HookedState,
+#[handlers]
+impl Room {
     #[on(abort)]
     fn abort(&mut self) {
         self.cache = 2 * self.balance;
     }
-);
+
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        self.cache = 2 * self.balance;
+        ctx.timer("hourly")
+            .every(HOUR, |me| me.note("hourly".into()));
+    }
+
+    #[handler]
+    pub fn add(&mut self, amount: u64) {
+        self.balance += amount;
+        self.cache = 2 * self.balance;
+    }
+
+    #[handler]
+    pub fn decline(&self) -> Result<(), String> {
+        Err("no".to_owned())
+    }
+
+    #[handler]
+    pub fn crash(&self) {
+        panic!("planned");
+    }
+
+    #[handler]
+    pub fn note(&mut self, text: String) {
+        self.notes.push(text);
+    }
+
+    #[handler]
+    pub fn freeze(&self, ctx: &mut Ctx<Self>) {
+        ctx.become_(RoomState::Frozen);
+    }
+
+    /// Starts a pipe, which ends when the test opens the latch.
+    #[handler]
+    pub fn listen(&mut self, ctx: &mut Ctx<Self>) -> Streaming<u64> {
+        let latch = ctx.system().extension::<Latch>().unwrap();
+        let pipe = ctx.pipe(async move { latch.wait().await });
+        self.pipe = Some(pipe.tell(|me, _| me.finish()));
+        let (sender, stream) = Streaming::channel(1);
+        self.listener = Some(sender);
+        stream
+    }
+
+    #[handler]
+    pub fn wait(&mut self, reply: Reply<u64>) {
+        self.waiting = Some(reply);
+    }
+
+    #[handler]
+    pub fn finish(&mut self) {
+        self.notes.push("piped".to_owned());
+        if let Some((listener, reply)) = self.listener.take().zip(self.waiting.take()) {
+            listener.try_send(self.balance).unwrap();
+            reply.ok(self.balance);
+        }
+    }
+
+    #[handler]
+    pub fn schedule(&self, text: String, ctx: &mut Ctx<Self>) {
+        let note = |kind| format!("{text} {kind}");
+        ctx.timer("once")
+            .after(secs(10), |me| me.note(note("timer")));
+        ctx.reminder("once")
+            .once(secs(20), |me| me.note(note("reminder")));
+        ctx.this().note(note("schedule")).after(secs(30)).unwrap();
+    }
+
+    /// Changes all that a handler can change without `&mut self`.
+    #[handler]
+    pub fn disturb(&self, ctx: &mut Ctx<Self>) {
+        ctx.cancel_timers();
+        self.schedule("disturbed".into(), ctx);
+        self.pipe.map(|pipe| ctx.cancel(pipe));
+        self.listener
+            .as_ref()
+            .map(|listener| listener.try_send(999));
+        ctx.pipe(async {})
+            .tell(|me, _| me.note("disturbed pipe".into()));
+        ctx.unstash_all();
+        let me = ctx.this();
+        ctx.stash(me.note("disturbed stash".into())).unwrap();
+        ctx.become_(RoomState::Open);
+        ctx.delete_state();
+    }
+
+    #[handler]
+    pub fn stash(&self, ctx: &mut Ctx<Self>) {
+        let me = ctx.this();
+        ctx.stash(me.note("stash".into())).unwrap();
+    }
+
+    #[handler]
+    pub fn unstash(&self, ctx: &mut Ctx<Self>) {
+        ctx.unstash_all();
+    }
+
+    #[handler]
+    pub fn overdraw(&self, ctx: &mut Ctx<Self>) {
+        let other = ctx.grain::<Self>(DECLINER);
+        let transaction = ctx
+            .system()
+            .transaction((ctx.this().decline(), other.add(1)));
+        let pipe = ctx.pipe(transaction.into_future());
+        pipe.tell(|me, result| me.note(result.unwrap().unwrap_err().to_string()));
+    }
+
+    #[handler]
+    pub fn send(&self, to: u64, ctx: &mut Ctx<Self>) {
+        let to = ctx.grain::<Self>(to);
+        ctx.send_durable(to.note("sent".into()));
+    }
+
+    #[handler]
+    pub fn view(&self, ctx: &Ctx<Self>) -> View {
+        View {
+            balance: self.balance,
+            cache: self.cache,
+            notes: self.notes.clone(),
+            is_frozen: ctx.state() == RoomState::Frozen,
+            restarts: ctx.restarts(),
+        }
+    }
+}
 
 #[message]
 #[derive(Debug, PartialEq)]
@@ -188,86 +184,10 @@ fn frozen_with(balance: u64, notes: &[&str]) -> View {
     }
 }
 
-/// Fills its cache in a pipe, which a rebuild must run again.
-#[grain(key = u64, name = "akt-tests.Lazy", durable)]
-#[derive(Default)]
-struct Lazy {
-    #[transient]
-    cache: u64,
-}
-
-#[handlers]
-impl Lazy {
-    #[on(start)]
-    fn start(&mut self, ctx: &mut Ctx<Self>) {
-        ctx.pipe(async {}).then(|me: &mut Self, _, _| me.cache += 7);
-    }
-
-    #[handler]
-    pub fn take(&mut self) -> Result<(), u64> {
-        Err(std::mem::take(&mut self.cache))
-    }
-}
-
-#[message(codec = json)]
-#[derive(Default, serde::Serialize, serde::Deserialize)]
-pub struct Job {
-    is_running: bool,
-    results: u32,
-    #[serde(skip)]
-    is_prepared: bool,
-}
-
-/// Its start hook fills a cache inside a stored field, resumes a job and sets a reminder.
-#[grain(key = u64, name = "akt-tests.Resuming", durable, states(Open, Frozen))]
-#[derive(Default)]
-struct Resuming(Job);
-
-#[handlers]
-impl Resuming {
-    #[on(start)]
-    fn start(&mut self, ctx: &mut Ctx<Self>) {
-        self.0.is_prepared = true;
-        match ctx.key::<u64>() {
-            _ if self.0.is_running => self.begin(ctx),
-            1 => ctx.reminder("finish").once(secs(10), |me| me.finish()),
-            2 => ctx.grain::<Room>(0).note("started".into()).tell().unwrap(),
-            _ => {}
-        }
-    }
-
-    #[handler]
-    pub fn begin(&mut self, ctx: &mut Ctx<Self>) {
-        self.0.is_running = true;
-        ctx.pipe(pass(10)).tell(|me, _| me.finish());
-    }
-
-    #[handler]
-    pub fn finish(&mut self, ctx: &mut Ctx<Self>) {
-        self.0.is_running = false;
-        self.0.results += 1;
-        ctx.become_(ResumingState::Frozen);
-    }
-
-    #[handler]
-    pub fn decline(&mut self) -> Result<(), ()> {
-        Err(())
-    }
-
-    #[handler(in = Frozen)]
-    pub fn results(&self) -> Option<u32> {
-        self.0.is_prepared.then_some(self.0.results)
-    }
-}
-
 fn hosting(store: impl Into<StoreSource>, latch: &Latch) -> NodeBuilder {
     let latch = latch.clone();
     let node = builder(store).system(|system| system.extension::<Latch>(latch));
-    node.grain::<Room>()
-        .grain::<Hooked>()
-        .grain::<Lazy>()
-        .grain::<Resuming>()
-        .grain::<Account>()
+    node.grain::<Room>().grain::<Account>()
 }
 
 async fn alone() -> (MemoryStore, Node) {
@@ -312,30 +232,27 @@ fn apart<G: akt::grain::Grain<Key = u64>>(node: &Node) -> u64 {
 async fn check_across_nodes(url: String) {
     let latch = Latch::default();
     let [other, node] = pair(|| hosting(url.clone(), &latch)).await;
-    macro_rules! check {
-        ($kind:ident, $($call:tt)*) => {
-            let room = node.grain::<$kind>(apart::<$kind>(&node));
-            let decliner = node.grain::<$kind>(DECLINER);
-            room.add(100).await.unwrap();
-            room.freeze().await.unwrap();
-            declined(&node, (room.add(5), decliner.decline())).await;
-            assert_eq!(room.view().await, Ok(frozen_with(100, &[])));
+    let room = node.grain::<Room>(apart::<Room>(&node));
+    let decliner = node.grain::<Room>(DECLINER);
+    room.add(100).await.unwrap();
+    room.freeze().await.unwrap();
+    declined(&node, (room.add(5), decliner.decline())).await;
+    assert_eq!(room.view().await, Ok(frozen_with(100, &[])));
 
-            let mut stream = room.listen().await.unwrap();
-            let reply = room.wait().into_future();
-            declined(&node, (room.$($call)*, decliner.decline())).await;
-            declined(&node, (room.decline(), decliner.add(1))).await;
-            latch.open(1);
-            assert_eq!(soon(reply).await, Ok(100));
-            assert_eq!(soon(stream.next()).await, Some(Ok(100)));
+    let mut stream = room.listen().await.unwrap();
+    let reply = room.wait().into_future();
+    declined(&node, (room.add(5), decliner.decline())).await;
+    declined(&node, (room.decline(), decliner.add(1))).await;
+    latch.open(1);
+    assert_eq!(soon(reply).await, Ok(100));
+    assert_eq!(soon(stream.next()).await, Some(Ok(100)));
 
-            room.overdraw().await.unwrap();
-            let expected = Ok(frozen_with(100, &["piped", "no"]));
-            eventually("the callback has run", async || room.view().await == expected).await;
-        };
-    }
-    check!(Room, freeze());
-    check!(Hooked, add(5));
+    room.overdraw().await.unwrap();
+    let expected = Ok(frozen_with(100, &["piped", "no"]));
+    eventually("the callback has run", async || {
+        room.view().await == expected
+    })
+    .await;
     join_all([node.shutdown(), other.shutdown()]).await;
 }
 
@@ -396,7 +313,7 @@ async fn everything_that_the_handler_staged_takes_effect_with_the_commit() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn rebuilding_transient_fields_needs_no_store_and_keeps_timers_and_pipes() {
+async fn abort_needs_no_store_and_keeps_timers_and_pipes() {
     let (store, node) = alone().await;
     let [room, decliner] = [0, DECLINER].map(|key| node.grain::<Room>(key));
     room.add(3).await.unwrap();
@@ -416,23 +333,6 @@ async fn rebuilding_transient_fields_needs_no_store_and_keeps_timers_and_pipes()
     node.system().extension::<Latch>().unwrap().open(1);
     pass(1).await;
     assert_eq!(room.view().await, Ok(frozen_with(3, &["hourly", "piped"])));
-}
-
-#[tokio::test(start_paused = true)]
-async fn caches_of_the_event_hook_and_of_a_start_pipe_are_rebuilt() {
-    let (_, node) = alone().await;
-    let [account, empty] = ["a", "b"].map(|key| node.grain::<Account>(key.into()));
-    account
-        .emit(vec![Change::Deposited(4), Change::Deposited(5)])
-        .await
-        .unwrap();
-    declined(&node, (account.withdraw(1), empty.withdraw(1))).await;
-    assert_eq!(account.read().await, Ok((9, 2)));
-
-    let lazy = node.grain::<Lazy>(0);
-    declined(&node, lazy.take()).await;
-    pass(1).await;
-    assert_eq!(lazy.take().await, Err(AskError::Handler(7)));
 }
 
 #[tokio::test(start_paused = true)]
@@ -551,44 +451,4 @@ async fn outcomes_are_counted() {
         );
     }
     assert_eq!(metric(&node, "akt_transaction_lock_wait_seconds_count"), 3);
-}
-
-#[tokio::test(start_paused = true)]
-async fn start_hooks_that_run_again_neither_repeat_nor_put_off_work() {
-    let (_, node) = alone().await;
-    let [piping, reminded, telling] = [0, 1, 2].map(|key| node.grain::<Resuming>(key));
-    piping.begin().await.unwrap();
-    declined(&node, piping.decline()).await;
-    telling.finish().await.unwrap();
-    for _ in 0..15 {
-        declined(&node, reminded.decline()).await;
-        declined(&node, telling.decline()).await;
-        pass(1).await;
-    }
-    for grain in [piping, reminded, telling] {
-        assert_eq!(
-            grain.results().timeout(secs(1)).await,
-            Ok(Some(1)),
-            "{grain:?}"
-        );
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn failed_rebuild_passes_the_mailbox_on() {
-    let (store, node) = alone().await;
-    let [account, empty] = ["a", "b"].map(|key| node.grain::<Account>(key.into()));
-    account.emit(vec![Change::Deposited(4)]).await.unwrap();
-    let other = hosting(store, &Latch::default()).exclusive_store(false);
-    let other = other.start().await.unwrap();
-    other
-        .grain::<Account>("a".into())
-        .emit(vec![Change::Deposited(5)])
-        .await
-        .unwrap();
-    let (_, read) = tokio::join!(
-        declined(&node, (account.withdraw(1), empty.withdraw(1))),
-        async { account.read().await }
-    );
-    assert_eq!(read, Ok((9, 2)));
 }

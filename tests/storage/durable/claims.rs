@@ -129,6 +129,11 @@ impl Seat {
         self.history.push(number);
     }
 
+    #[on(abort)]
+    fn repair(&mut self) {
+        self.history.pop_if(|last| *last != self.number);
+    }
+
     #[handler]
     pub fn assign(&self, number: u64, ctx: &mut Ctx<Self>) -> Vec<u64> {
         ctx.emit(number);

@@ -23,9 +23,9 @@ struct Board {
     texts: DurableLog<String>,
     map: DurableMap<String, String>,
     times: DurableMap<(SystemTime, u64), SystemTime>,
-    #[transient]
+    #[transient(keep)]
     taken: Option<Numbers>,
-    #[transient]
+    #[transient(keep)]
     trims_on_stop: bool,
 }
 

@@ -618,7 +618,7 @@ async fn repair_stops_activations_on_other_nodes() {
 #[derive(Default)]
 struct SlowStart {
     count: u64,
-    #[transient]
+    #[transient(keep)]
     pause: Option<Arc<Barrier>>,
 }
 

@@ -36,7 +36,7 @@ struct ListV1 {
 #[derive(Default)]
 struct Sum {
     total: u64,
-    #[transient]
+    #[transient(keep)]
     factor: u64,
 }
 

@@ -32,9 +32,10 @@ pub type Script = Box<dyn FnOnce(&mut List, &mut Ctx<List>) + Send>;
 pub struct List {
     pub items: Vec<u64>,
     pub text: String,
-    #[transient]
+    /// With a `#[transient]` field, the grain would outlast the failures of its writes.
+    #[message(codec = skip)]
     pub waiting: Option<Reply<u64>>,
-    #[transient]
+    #[message(codec = skip)]
     pub on_stop: Option<u64>,
 }
 
@@ -144,7 +145,7 @@ pub enum Change {
 #[derive(Default)]
 pub struct Account {
     pub balance: u64,
-    #[transient]
+    #[transient(keep)]
     applied: u64,
 }
 

@@ -2,11 +2,8 @@
 
 use akt::persistence::DurableMap;
 use akt::saga::{Saga, SagaCtx, SagaSignal};
-use akt_tests::support::Warnings;
 
 use crate::durable::fixtures::*;
-
-const REBUILT: &str = "is rebuilt to undo them";
 
 #[grain(key = u64, name = "handler_errors.Counter", durable)]
 #[derive(Default)]
@@ -77,13 +74,12 @@ async fn events_are_discarded_without_a_rebuild() {
     assert_eq!(account.read().await, Ok((5, 1)));
 }
 
-/// It has transient fields, and no hook to repair them.
 #[grain(key = u64, name = "handler_errors.Desk", durable)]
 #[derive(Default)]
 struct Desk {
     papers: u64,
     drawers: DurableMap<u8, u8>,
-    #[transient]
+    #[transient(keep)]
     is_touched: bool,
 }
 
@@ -136,8 +132,7 @@ async fn prepared_desk() -> (Node, DeskRef) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn transient_fields_are_rebuilt_if_a_change_is_undone() {
-    let warnings = Warnings::capture();
+async fn kept_fields_outlast_each_change_that_is_undone() {
     for change in ["field", "entry", "deletion", "timer", "reminder", "tell"] {
         let (_node, desk) = prepared_desk().await;
         for _ in 0..2 {
@@ -145,14 +140,12 @@ async fn transient_fields_are_rebuilt_if_a_change_is_undone() {
             assert_eq!(desk.fail(change.to_owned()).await, Err(error));
         }
         pass(3).await;
-        assert_eq!(desk.is_touched().await, Ok(false), "{change}");
-        assert_eq!(warnings.take().matches(REBUILT).count(), 1, "{change}");
+        assert_eq!(desk.is_touched().await, Ok(true), "{change}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn error_before_any_change_keeps_the_transient_fields() {
-    let warnings = Warnings::capture();
     for delivery in ["ask", "tell", "keyed", "durable"] {
         let (_node, desk) = prepared_desk().await;
         let call = desk.fail("nothing".to_owned());
@@ -164,7 +157,6 @@ async fn error_before_any_change_keeps_the_transient_fields() {
         }
         pass(3).await;
         assert_eq!(desk.is_touched().await, Ok(true), "{delivery}");
-        assert!(!warnings.take().contains(REBUILT), "{delivery}");
     }
 }
 
@@ -181,6 +173,11 @@ impl Tally {
     #[on(start)]
     fn start(&mut self) {
         self.cached = self.count;
+    }
+
+    #[on(abort)]
+    fn repair(&mut self) {
+        self.start();
     }
 
     /// Fails above 10, after the change.

@@ -31,7 +31,7 @@ const WARM_CAPACITY: u64 = 500;
 #[grain(key = u64, name = "Counter", durable, factory)]
 struct Counter {
     count: u64,
-    #[transient]
+    #[transient(keep)]
     handled: Arc<AtomicU64>,
 }
 

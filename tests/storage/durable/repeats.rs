@@ -265,7 +265,7 @@ async fn start_hook_does_not_replace_its_running_task() {
 }
 
 /// Returns a golden file. With `AKT_GOLDEN=write`, a missing one is written first.
-fn golden(file: &str, current: &[u8]) -> Vec<u8> {
+pub fn golden(file: &str, current: &[u8]) -> Vec<u8> {
     let path = format!("compat/{file}");
     let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
     if may_write && !std::fs::exists(&path).unwrap() {

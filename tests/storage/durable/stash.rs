@@ -10,7 +10,7 @@ struct Shop {
     is_open: bool,
     sold: Vec<u64>,
     refused: Vec<u64>,
-    #[transient]
+    #[transient(keep)]
     waiting: Vec<Reply<()>>,
 }
 

@@ -35,6 +35,11 @@ impl Till {
         self.cache = self.balance;
     }
 
+    #[on(abort)]
+    fn repair(&mut self) {
+        self.start();
+    }
+
     /// Changes the state before it declines, or panics on 13.
     #[handler]
     pub fn add(&mut self, amount: i64) -> Result<i64, i64> {

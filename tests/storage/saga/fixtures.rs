@@ -36,7 +36,7 @@ pub struct Account {
     balance: u64,
     is_frozen: bool,
     notes: Vec<String>,
-    #[transient]
+    #[transient(keep)]
     held: Mutex<Option<Reply<u64>>>,
 }
 

@@ -1,6 +1,7 @@
 //! Expands `#[handlers]`. `#[protocol]` reuses the generators for messages and calls.
 
 mod accepts;
+mod caches;
 pub(crate) mod calls;
 pub(crate) mod context;
 mod dispatch;
@@ -41,6 +42,7 @@ pub(crate) fn block(model: &Handlers) -> TokenStream {
             futures::limits(&block),
             options::priority_checks(&block),
             options::otherwise_checks(&block),
+            caches::checks(&block),
             wire::implementation(&block, &Identity::of_actor(&block)),
             wire::unique(&block),
             http::implementation(&block),

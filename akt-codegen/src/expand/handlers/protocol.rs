@@ -85,6 +85,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     let gating = gating(block, handlers);
     let failing = failing_reply(block, handlers);
     let checks_caller = checks_caller(block);
+    let needs_abort_hook = super::caches::needs_abort_hook(block);
     let inline = options::inline(block, handlers);
     let immediate = options::immediate(block, handlers);
     let names = handlers.iter().map(|handler| name_arm(block, handler));
@@ -92,6 +93,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
         #head #akt::Protocol for #protocol_ty #clause {
             #option_items
             #checks_caller
+            #needs_abort_hook
             #inline
             #immediate
             fn method(&self) -> &'static ::core::primitive::str {

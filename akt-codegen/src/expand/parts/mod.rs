@@ -12,19 +12,20 @@
 mod aliases;
 
 use proc_macro2::{Delimiter, Ident, TokenStream, TokenTree};
-use quote::quote;
+use quote::{format_ident, quote};
 use syn::parse::{ParseStream, Parser};
 use syn::{Attribute, Visibility};
 
 use self::aliases::Aliases;
 use crate::expand::generics;
-use crate::model::handlers::Handlers;
+use crate::model::handlers::{Handlers, UsedFields};
 use crate::model::parts::{Collection, ListedPart};
 use crate::parse::attributes::if_none;
 use crate::parse::contract::macro_name;
 use crate::parse::handlers::calls_caller;
 use crate::parse::impl_block::{self, ImplBlock, Item, RawMethod};
 use crate::parse::message::regrouped;
+use crate::parse::used_fields::used_fields;
 use crate::span::{around, at};
 
 /// Generates a part's macro and its module of aliases, which both have the part's name.
@@ -145,13 +146,21 @@ fn signatures(item: &TokenStream, mut change: impl FnMut(&mut RawMethod)) -> Tok
         };
         if method.is_marked() {
             change(&mut method);
+            // And which fields each handler uses.
+            let fields = match used_fields(&method.body) {
+                UsedFields::Named(names) => {
+                    let names = names.iter().map(|name| format_ident!("r#{name}"));
+                    quote!(#(self.#names;)*)
+                }
+                UsedFields::All => quote!(self;),
+            };
             let RawMethod {
                 attributes,
                 vis,
                 signature,
                 ..
             } = *method;
-            signatures.extend(quote!(#(#attributes)* #vis #signature { #body }));
+            signatures.extend(quote!(#(#attributes)* #vis #signature { #fields #body }));
         } else if method.signature.receiver().is_some() {
             // Its name is enough for the hint that it is not a handler.
             let ident = &method.signature.ident;

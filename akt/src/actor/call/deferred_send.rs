@@ -16,14 +16,6 @@ pub struct DeferredSend {
     pub(in crate::actor) path: Box<dyn FnOnce() -> crate::actor::ActorPath + Send>,
 }
 
-/// What a held message does if its recipient has no capacity when it is released.
-#[derive(Clone, Copy)]
-pub(crate) enum WhenFull {
-    Fail,
-    /// Waits, which holds up the sender as an ordinary `send` would.
-    Wait,
-}
-
 impl DeferredSend {
     /// Pairs `message` with `target` without sending it.
     pub fn new<P: Protocol + Send>(target: &ActorRef<P>, message: P) -> Self {

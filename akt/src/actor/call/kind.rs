@@ -43,6 +43,8 @@ pub(crate) enum CallKind {
     /// Makes the entity erase dropped fields from its state and from a page of entries. The body is the
     /// position of the page.
     EraseDropped,
+    /// Sets whether a durable grain is kept alive.
+    KeepAlive(bool),
 }
 
 impl CallKind {
@@ -82,7 +84,8 @@ impl CallKind {
             | Self::TaskReport
             | Self::Wake { .. }
             | Self::Save
-            | Self::EraseDropped => true,
+            | Self::EraseDropped
+            | Self::KeepAlive(_) => true,
         }
     }
 

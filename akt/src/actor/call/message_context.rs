@@ -76,15 +76,9 @@ struct Inner {
     requester: Option<Arc<dyn Requester>>,
     /// The message had no context before it got its budget.
     is_only_budget: bool,
-    /// It is not passed on to the handler.
-    token: Option<Arc<MessageToken>>,
     /// The message is an attempt of a reliable delivery. This is not passed on to the handler.
     is_delivery: bool,
 }
-
-/// Identifies, by its address, a message that an actor sends to itself. It is dropped with the
-/// message, and is not sent to other nodes.
-pub(crate) struct MessageToken;
 
 /// Numbers an ask to a remote actor, whose node then handles it once and in order, however often
 /// it is sent. It is not passed on to the handler.
@@ -296,15 +290,6 @@ impl MessageContext {
         Some(self)
     }
 
-    pub(crate) fn with_token(mut self, token: Arc<MessageToken>) -> Self {
-        Arc::make_mut(&mut self.inner).token = Some(token);
-        self
-    }
-
-    pub(crate) fn token(&self) -> Option<&Arc<MessageToken>> {
-        self.inner.token.as_ref()
-    }
-
     /// Sets the message's expiry.
     pub(crate) fn expiring(self, moment: Instant) -> Self {
         Self {
@@ -313,11 +298,10 @@ impl MessageContext {
         }
     }
 
-    /// Returns the context to propagate, without the expiry, the caller, the requester and the token.
+    /// Returns the context to propagate, without the expiry, the caller and the requester.
     pub(crate) fn handed_on(mut self) -> Self {
-        if self.inner.token.is_some() || self.inner.requester.is_some() || self.inner.is_delivery {
+        if self.inner.requester.is_some() || self.inner.is_delivery {
             let inner = Arc::make_mut(&mut self.inner);
-            inner.token = None;
             inner.is_delivery = false;
             inner.requester = None;
         }
@@ -372,7 +356,7 @@ impl MessageContext {
     /// Returns `true` if the message has this context only to identify its sender.
     pub(crate) fn is_only_caller(&self) -> bool {
         let inner = &self.inner;
-        (self.origin.is_some() || inner.token.is_some() || inner.is_delivery)
+        (self.origin.is_some() || inner.is_delivery)
             && inner.deadline.is_none()
             && inner.trace.is_none()
             && inner.trace_state.is_none()

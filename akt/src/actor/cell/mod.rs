@@ -63,6 +63,7 @@ pub(crate) use hosted::SuspendedHandler;
 pub(crate) use hosted::{
     HostedMessage,
     eviction::{EvictionOutcome, EvictionRequest, EvictionScope},
+    moving_timers::{MovingTimer, TimedCall},
     subscribers,
 };
 pub(crate) use lifecycle::passivation::{Idle, Leave};

@@ -59,11 +59,19 @@ pub(crate) trait Owner: Activations {
     #[cfg(feature = "cluster")]
     fn mark_passivating(&self);
 
-    /// Returns `true` if the activation has been marked as passivating.
-    fn is_passivating(&self) -> bool;
-
     /// Returns `true` if the activation ends because the grain moves to another node.
     fn is_moving(&self) -> bool;
+
+    /// Takes the timers of an activation that ends for a move, and has the grain activated on its new node.
+    #[cfg(feature = "cluster")]
+    fn keep_timers(&self, timers: Vec<super::MovingTimer>);
+
+    /// Returns the timers that have moved here, once.
+    #[cfg(feature = "cluster")]
+    fn take_timers(&self) -> Vec<super::MovingTimer>;
+
+    #[cfg(feature = "cluster")]
+    fn report_lost_timer(&self, key: &str);
 
     /// Makes the current activation [stale](Self::is_stale).
     fn mark_stale(&self);
@@ -71,8 +79,8 @@ pub(crate) trait Owner: Activations {
     /// Returns the encoded key of the grain.
     fn stored_key(&self) -> Vec<u8>;
 
-    /// Returns a number that changes when another node may have served the grain.
-    fn contests(&self) -> u32;
+    /// Returns `true` while a node that is down may still answer for the grain from memory.
+    fn must_delay_load(&self) -> bool;
 
     /// Returns the number of replies that the grain's durable activations have not sent yet.
     fn open_replies(&self) -> &AtomicU32;

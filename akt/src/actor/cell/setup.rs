@@ -164,7 +164,6 @@ impl Turn<'_> {
     }
 
     /// Returns `true` if the actor's end would end something that its start hooks have set up.
-    #[cfg(feature = "cluster")]
     pub(super) fn has_live_setup(&mut self) -> bool {
         self.work_if_any()
             .and_then(|work| work.setup.as_ref())

@@ -306,7 +306,7 @@ impl<'t> Turn<'t> {
         let kept = self.work_if_any().and_then(|work| work.next_ready());
         if let Some(kept) = kept.or_else(|| self.next_at_in_flight_limit()) {
             self.publish_waiting();
-            self.around_deferred(kept, Self::deliver_deferred);
+            self.deliver_deferred(kept);
         } else if self.is_exclusive()
             && self
                 .locked_mailbox()

@@ -492,7 +492,6 @@ impl<A> Ctx<A> {
     }
 
     /// Returns `true` if the actor watches another.
-    #[cfg(feature = "cluster")]
     pub(crate) fn is_watching(&self) -> bool {
         let extras = self.extras.as_ref();
         extras

@@ -12,7 +12,6 @@ use std::time::Duration;
 use futures_core::future::BoxFuture;
 
 use crate::actor::call::ask::Call;
-use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::deadlock::Callee;
@@ -167,7 +166,6 @@ impl<A: Actor> Ctx<A> {
             self.base().services().set_timer_event(until, late)
         });
         let context = MessageContext::current();
-        let callback = Some(Any::type_id(&then));
         let then = move |parts: Parts<'_>, answer: Option<Box<dyn Any + Send>>| {
             let (actor, ctx) = parts.typed();
             let _scope = Scope::enter(context);
@@ -177,7 +175,6 @@ impl<A: Actor> Ctx<A> {
         work.exclusive += u32::from(exclusive);
         let wait = Wait {
             then: Box::new(then),
-            callback,
             exclusive,
             is_interruptible: false,
             is_accepted_work: false,
@@ -233,7 +230,7 @@ impl<A: Actor> Ctx<A> {
                 *slot = reply;
             }
             let sent = match Ticket::current() {
-                Some(ticket) => ticket.hold_message(&target, message, WhenFull::Wait),
+                Some(ticket) => ticket.hold_message(&target, message),
                 None => target.deliver(message),
             };
             let Err(unsent) = sent else {

@@ -22,7 +22,8 @@ use crate::base::time::{self, Instant};
 impl<A: Actor> Ctx<A> {
     /// Returns a builder for the timer `key`. Scheduling it replaces any timer with the same key.
     ///
-    /// Timers need no task and are canceled on termination or restart. They fire through the
+    /// Timers need no task and are canceled on termination or restart, but a grain takes its
+    /// one-shot messages along when it moves, and is not passivated while it has one. They fire through the
     /// mailbox, and never early. A canceled or replaced timer is never delivered, even if it had
     /// already fired. A timer inherits the current [`MessageContext`], except for its deadline.
     ///
@@ -220,7 +221,8 @@ impl<A: Actor> TimerSetup<'_, A> {
     }
 
     fn set_once(self, delay: Duration, action: Action) {
-        self.set(time::later(time::now(), delay), Trigger::Once, action);
+        let due = time::later(time::now(), delay);
+        self.set(due, Trigger::Once(due), action);
     }
 
     fn repeat(self, interval: Duration, action: Action) {

@@ -16,7 +16,6 @@ use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
 
-use crate::actor::call::deferred_send::WhenFull;
 use crate::actor::call::message_context::{self, uncarry};
 use crate::actor::call::reading::{Reading, may_write};
 use crate::actor::call::timeouts::Timeouts;
@@ -125,7 +124,7 @@ impl<P: Protocol> ActorRef<P> {
                 unsafe { Self::push(cell, message, true) }
             }
             Target::Port(port) if !message_context::is_restricted() => port.deliver(message),
-            _ => self.deliver_slowly(message, WhenFull::Fail),
+            _ => self.deliver_slowly(message),
         }
     }
 
@@ -147,7 +146,7 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Delivers with a context, to a non-default mailbox, or from a fenced or durable actor.
     #[inline(never)]
-    fn deliver_slowly(&self, message: P, when_full: WhenFull) -> Result<(), Unsent<P>> {
+    fn deliver_slowly(&self, message: P) -> Result<(), Unsent<P>> {
         let is_reading = message_context::is_reading();
         if is_reading && may_write(&message) {
             let fault = SendFault::InRead;
@@ -159,7 +158,7 @@ impl<P: Protocol> ActorRef<P> {
         let result = match (restriction(), &self.target) {
             (Some(Restriction::Revoked), _) => Err(SendFault::NoQuorum),
             (Some(Restriction::Held(ticket)), _) => {
-                return ticket.hold_message(self, take(&mut message), when_full);
+                return ticket.hold_message(self, take(&mut message));
             }
             (_, Target::Port(port)) => return port.deliver(take(&mut message)),
             (_, Target::Local(cell)) => cell.offer(&mut message),
@@ -208,7 +207,7 @@ impl<P: Protocol> ActorRef<P> {
             }
         } else if restriction().is_some() || (message_context::is_reading() && may_write(&message))
         {
-            return self.deliver_slowly(message, WhenFull::Wait);
+            return self.deliver_slowly(message);
         }
         let port = match &self.target {
             Target::Local(cell) if cell.base().bound.is_none() => return self.deliver(message),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 
 use super::output::{HeldReply, Output};
-use super::{Access, Decision, Status, StepNumber, StoredState, Transient, Undone};
+use super::{Access, Decision, Status, StepNumber, StoredState, Undone};
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::AskFault;
 use crate::actor::remoting::transport::InboundCall;
@@ -17,14 +17,22 @@ use crate::actor::undo::UndoFlag;
 ///
 /// The methods are in the order in which a message meets them.
 pub(crate) trait Gate: OutputGate {
-    /// Supersedes earlier activations and loads the state. After [`Undone::NeedsRebuild`], it only
-    /// gives the new instance the stored fields as they were before the abort.
+    /// Supersedes earlier activations and loads the state.
     fn load(self: Arc<Self>, state: &mut dyn StoredState) -> BoxFuture<'_, Result<(), StoreError>>;
 
     fn take_recovered(&self) -> Recovered;
 
     /// Returns whether the next step may run, and starts any check of the store that it needs.
     fn poll_ready(&self) -> Status;
+
+    /// Returns the error for new asks while an operation waits for the store to return.
+    fn outage(&self) -> Option<StoreError>;
+
+    /// Returns `true` if a message may only run after a check of the store that follows its arrival.
+    fn must_verify_message(&self) -> bool;
+
+    /// Starts such a check. The gate is [busy](Status::Busy) until it ends, and fails if the state is stale.
+    fn verify(&self);
 
     /// Returns `true` if the condition holds. Otherwise, the actor is woken later.
     fn poll(&self, until: Until<'_>) -> bool;
@@ -74,7 +82,7 @@ pub(crate) trait Gate: OutputGate {
     fn roll_back(&self, failure: Option<AskFault>);
 
     /// Restores the stored fields after an abort.
-    fn undo(&self, state: &mut dyn StoredState, transient: Transient) -> Undone;
+    fn undo(&self, state: &mut dyn StoredState) -> Undone;
 }
 
 /// What the replies and messages of a step may do through its ticket. A ticket can move to any task, so
@@ -123,8 +131,6 @@ pub(crate) struct Recovered {
 /// What an actor can wait for.
 #[derive(Clone, Copy)]
 pub(crate) enum Until<'a> {
-    /// The next message needs no check of the store. Otherwise, this starts one.
-    Verified,
     /// The call can be opened without a [read](Gate::look_up), which the caller must otherwise start.
     Known(&'a InboundCall),
     /// The call may be handled although the actor is [in a transaction](Status::InTransaction).
@@ -161,6 +167,8 @@ pub(crate) struct StepInfo {
 pub(crate) enum Fact {
     /// A transaction's handler has changed timers or other work, so the step must write.
     ChangedCell,
+    /// The cell has timers, children or the like, which would end with the activation.
+    HasMemory,
     /// The handler can return an error with the status 500 or 503, which discards the step even with
     /// `commit_on_error`. This must precede [`begin`](Gate::begin).
     HandlerMayFail,

@@ -75,6 +75,32 @@ pub struct Durability<A> {
     /// The persistence layer's `DurableOptions`.
     pub(crate) options: &'static (dyn Any + Send + Sync),
     pub(crate) has_transient_fields: bool,
+    /// The transient fields without `keep`, which may be derived from the stored ones.
+    pub(crate) caches: &'static [&'static str],
+    pub(crate) has_unique_index: bool,
+}
+
+/// Returns `true` if code that uses these fields of an actor may change a cache. `None` stands for all fields.
+#[must_use]
+pub const fn may_change_cache<A>(
+    durability: &Option<Durability<A>>,
+    used: Option<&[&str]>,
+) -> bool {
+    let Some(Durability { caches, .. }) = durability else {
+        return false;
+    };
+    let Some(used) = used else {
+        return !caches.is_empty();
+    };
+    let mut pair = 0;
+    while pair < caches.len() * used.len() {
+        // A constant has no other way to compare two strings.
+        if caches[pair % caches.len()].eq_ignore_ascii_case(used[pair / caches.len()]) {
+            return true;
+        }
+        pair += 1;
+    }
+    false
 }
 
 /// The types that a durable actor stores, for its schema lock and the schema check.
@@ -186,23 +212,12 @@ impl StepNumber {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Access {
     Read,
-    /// The state is written even if it is unchanged, because only a write detects that the
-    /// activation was superseded.
+    /// The state is written, unless a grain knows that the store has it.
     Write,
     /// The state is written if it changed.
     Hook,
     /// The same, for the start hooks.
     Start,
-}
-
-/// What an abort does with transient fields that the transaction may have changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Transient {
-    Rebuild,
-    /// Like `Rebuild`, but the handler has left the cell's timers, waits and children as they were. So
-    /// the gate may keep the fields if it has nothing to undo either.
-    RebuildIfUndone,
-    Keep,
 }
 
 /// The result of [`Gate::undo`].
@@ -211,9 +226,9 @@ pub(crate) enum Undone {
     /// No handler or hook could change the fields.
     Unchanged,
     InPlace,
-    /// The actor must create a new instance, and pass it to [`Gate::load`].
-    NeedsRebuild,
-    /// The same, but a new gate must load it.
+    /// The same, but the data that a codec skips is back at its default.
+    WithoutSkippedData,
+    /// The fields cannot be restored, so a new gate must load them.
     NeedsReload,
 }
 

@@ -10,9 +10,8 @@ use futures_util::future::BoxFuture;
 
 use super::error_watch::watch;
 use super::ticket::{Ticket, uncertain};
-use crate::actor::ActorPath;
-use crate::actor::call::deferred_send::{DeferredSend, WhenFull, refuse};
-use crate::actor::call::message_context::{MessageContext, MessageToken};
+use crate::actor::call::deferred_send::{DeferredSend, refuse};
+use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::current;
 use crate::actor::cell::services::Owner;
@@ -31,18 +30,15 @@ pub(crate) type Verdict = Result<(), AskFault>;
 
 pub(crate) enum Output {
     Run(Box<dyn FnOnce(Verdict) + Send>),
+    /// Like `Run`, but it may get an error before its step has an outcome.
+    Reply(Box<dyn FnOnce(Verdict) + Send>),
     /// Sends a message when polled. It is dropped if the step does not commit.
     Send(BoxFuture<'static, Result<(), DeadLetter>>),
 }
 
 impl DeferredSend {
-    fn hold(
-        mut self,
-        ticket: Ticket,
-        method: &'static str,
-        when_full: WhenFull,
-        context: Option<MessageContext>,
-    ) {
+    fn hold(mut self, ticket: Ticket, method: &'static str) {
+        let context = MessageContext::current();
         let sender = current::sender();
         let origin = Origin::current();
         let mut send: BoxFuture<'static, _> = Box::pin(async move {
@@ -52,11 +48,8 @@ impl DeferredSend {
                 let _origin = origin.clone().enter();
                 self.sending.poll_unpin(cx)
             });
-            let sent = match when_full {
-                WhenFull::Fail => tokio::task::unconstrained(sending).now_or_never(),
-                WhenFull::Wait => time::within(DURABLE_SEND_TIMEOUT, sending).await,
-            };
-            let reason = match sent {
+            // The sender has been told that the message is accepted, so even a tell waits for capacity.
+            let reason = match time::within(DURABLE_SEND_TIMEOUT, sending).await {
                 Some(Ok(_)) => return Ok(()),
                 Some(Err(SendFault::Stopped)) => DeadLetterReason::Stopped,
                 Some(Err(SendFault::MailboxFull)) | None => DeadLetterReason::MailboxFull,
@@ -82,7 +75,6 @@ impl Ticket {
         self,
         target: &ActorRef<P>,
         message: P,
-        when_full: WhenFull,
     ) -> Result<(), Unsent<P>> {
         if !self.gate.step().can_send {
             let fault = too_many();
@@ -93,34 +85,26 @@ impl Ticket {
             fault: not_deferrable(),
             message,
         })?;
-        let context = self.context_for(&|| target.path());
         if target.keeps_order() {
             self.gate.note(super::Fact::Told(target.uid()));
         }
-        send.hold(self, method, when_full, context);
-        Ok(())
-    }
-
-    /// Returns the context of a held message, with a token if the cell must recognize the message.
-    fn context_for(&self, target: &dyn Fn() -> ActorPath) -> Option<MessageContext> {
-        let context = MessageContext::current();
-        if let Some(tells) = &self.tells
-            && is_own_path(&target())
-        {
-            let token = Arc::new(MessageToken);
-            tells.lock().push(Arc::downgrade(&token));
-            return Some(context.unwrap_or_default().with_token(token));
+        #[cfg(feature = "cluster")]
+        if let Some(uid) = deleted_grain_at(&|| target.path()) {
+            self.gate.note(super::Fact::Told(uid));
         }
-        context
+        send.hold(self, method);
+        Ok(())
     }
 }
 
-/// A grain has two paths: that of its activation, and that of its key.
-fn is_own_path(path: &ActorPath) -> bool {
-    current::actor().is_some_and(|actor| {
-        let owner = actor.base().owner();
-        actor.path() == *path || owner.is_some_and(|owner| owner.path() == *path)
-    })
+/// Returns the running actor's identity, if it is a grain that must stay deleted and has this path. A grain has two
+/// paths: that of its activation, and that of its key.
+#[cfg(feature = "cluster")]
+fn deleted_grain_at(path: &dyn Fn() -> crate::actor::ActorPath) -> Option<u64> {
+    let actor = current::actor()?;
+    let owner = actor.base().owner()?;
+    let stays_deleted = owner.stays_deleted().load(Ordering::Relaxed);
+    (stays_deleted && [actor.path(), owner.path()].contains(&path())).then(|| actor.uid())
 }
 
 fn too_many() -> SendFault {

@@ -3,15 +3,14 @@
 use std::cell::RefCell;
 use std::fmt;
 use std::future::poll_fn;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 use super::output::{Output, Verdict};
 use super::{OutputGate, StepNumber};
-use crate::actor::call::message_context::{self, MessageToken};
+use crate::actor::call::message_context;
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::refused;
@@ -29,11 +28,7 @@ pub struct Ticket {
     pub(crate) gate: Arc<dyn OutputGate>,
     pub(crate) step: StepNumber,
     pub(crate) undone: UndoFlag,
-    /// Set if the cell must know what the step sends to its own actor.
-    pub(crate) tells: Option<TellLog>,
 }
-
-pub(crate) type TellLog = Arc<Mutex<Vec<Weak<MessageToken>>>>;
 
 /// Completes when the outcome of a step is known.
 pub(crate) type Barrier = BoxFuture<'static, Verdict>;
@@ -64,7 +59,6 @@ impl Ticket {
             gate,
             step: step.previous(),
             undone: UndoFlag::default(),
-            tells: None,
         }
         .unless_released()
     }
@@ -103,7 +97,7 @@ impl Ticket {
             Some(running) => (running.step == self.step, running),
             None => (!is_result, self),
         };
-        ticket.hold(Output::Run(if is_atomic {
+        ticket.hold(Output::Reply(if is_atomic {
             send
         } else {
             Box::new(|verdict: Verdict| send(verdict.map_err(uncertain)))

@@ -85,3 +85,12 @@ pub(crate) const NODE_METADATA_BYTES: usize = 4096;
 
 /// The maximum number of addresses that discovery can report.
 pub(crate) const DISCOVERY_ADDRESSES: usize = 4096;
+
+/// How long a node answers from its durable grains after it has last reached any peer, if fast crash detection
+/// could mark it down.
+#[cfg(feature = "persistence")]
+pub(crate) const CONTACT_VALIDITY: Duration = Duration::from_millis(750);
+
+/// How long the grains of a member that has crashed are not loaded. Its witnesses had not heard from it for 400 ms
+/// before that, so with this wait, the time in which it answers without contact has passed.
+pub(crate) const CRASH_HOLD: Duration = Duration::from_millis(400);

@@ -18,7 +18,17 @@ pub(crate) const DURABLE_PENDING_OUTPUTS: usize = 1024;
 /// The number of held replies and messages at which a running handler's sends fail.
 pub(crate) const DURABLE_OUTPUTS_MAX: usize = 65_536;
 
-/// How long a durable actor's `send` waits for mailbox capacity before it is dropped.
+/// The delays between the attempts of an activation that waits for the store to return.
+#[cfg(feature = "persistence")]
+pub(crate) const OUTAGE_BACKOFF: crate::base::backoff::Backoff =
+    crate::base::backoff::Backoff::exponential(Duration::from_millis(100), Duration::from_secs(2))
+        .jitter(0.5);
+
+/// How long the callers of a write that is retried wait, before they are told that its outcome is unknown.
+#[cfg(feature = "persistence")]
+pub(crate) const OUTAGE_REPLY_WAIT: Duration = Duration::from_secs(1);
+
+/// How long a durable actor's message waits for mailbox capacity before it is dropped.
 pub(crate) const DURABLE_SEND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum length of an idempotency key or a reminder's name.

@@ -24,11 +24,7 @@ pub(crate) const STORE_PROBE_TIMEOUT: Duration = Duration::from_millis(2500);
 /// How long the store must have been silent before a member reports that it cannot reach it.
 pub(crate) const STORE_SILENCE: Duration = Duration::from_secs(4);
 
-/// How many idle durable grains per second check the store after another node may have served them.
-pub(crate) const CONTEST_CHECK_RATE: usize = 2000;
-
-/// How often the durable grains in use check that a member that is down has not served them, until
-/// it returns or restarts.
+/// How often a grain for whose reply a caller waits checks the store, while another node may be serving it.
 pub(crate) const CONTEST_INTERVAL: Duration = Duration::from_secs(15);
 
 /// Default number of connections to PostgreSQL that each job may use at once.

@@ -50,6 +50,12 @@ impl Control {
         self.announced.borrow().is_some()
     }
 
+    /// Waits until a leader has been announced.
+    pub(crate) async fn leader_known(&self) {
+        // `self` owns the sender, so this cannot fail.
+        drop(self.announced.subscribe().wait_for(Option::is_some).await);
+    }
+
     /// Returns `None` if no leader responds. Unlike other reads, this does not found a log.
     pub(crate) async fn targets(
         self: &Arc<Self>,

@@ -101,17 +101,21 @@ impl Handoff for SlotHandoff {
 
     fn stopped_with(&mut self, state: &mut dyn Any) {
         let entry = &self.entry;
-        if self.has_started
-            && entry.is_moving.load(Ordering::Relaxed)
-            && !entry.is_stale()
-            && let Some(kind) = entry.host.upgrade().and_then(|host| host.kind.clone())
-            && let Some(migration) = &kind.migration
-        {
+        let is_moving = self.has_started && entry.is_moving() && !entry.is_stale();
+        let Some(host) = entry.host.upgrade().filter(|_| is_moving) else {
+            return;
+        };
+        if let Some(migration) = host.kind.as_ref().and_then(|kind| kind.migration.as_ref()) {
             let mut buffer = AlignedBuffer::new();
-            if let Err(error) = migration.save(state, &mut buffer) {
-                return migration_failed(entry, &error);
+            match migration.save(state, &mut buffer) {
+                Ok(()) => entry.change_state(|state| state.fields = Some(buffer.into_bytes())),
+                Err(error) => migration_failed(entry, &error),
             }
-            entry.set_state(buffer.into_bytes());
+        }
+        if host.residents.is_kept(entry.bytes().as_slice()) {
+            entry.change_state(|_| ());
+        }
+        if entry.state().is_some() {
             entry.slot.inherit(Parcel::Activate);
         }
     }

@@ -11,10 +11,10 @@ use once_cell::race::OnceBox;
 use parking_lot::Mutex;
 
 use crate::actor::call::requester::{Requester, Verdict};
-use crate::actor::cell::Base;
 use crate::actor::cell::progress::Progress;
 use crate::actor::cell::services::{AnyFactory, Handoff, Owner};
 use crate::actor::cell::subscribers::{Permits, Subscribers};
+use crate::actor::cell::{Base, MovingTimer};
 use crate::actor::refs::target::Activations;
 use crate::actor::{ActorPath, AnyRef, InboundCall, SendFault, StopKind};
 use crate::base::panic::contain;
@@ -37,9 +37,16 @@ use crate::wire::{KeyBytes, KindId};
 /// shares the field so that the check before each message reads only one.
 const SUPERSEDED: u32 = u32::MAX;
 
-#[derive(Clone)]
-struct MigratingState {
-    bytes: Bytes,
+/// What a grain takes along to its next activation. Its presence makes the next owner activate the grain.
+#[derive(Clone, Default)]
+pub(in crate::grain) struct MigratingState {
+    /// The fields of a kind that migrates.
+    pub(in crate::grain) fields: Option<Bytes>,
+    pub(in crate::grain) timers: Vec<MovingTimer>,
+}
+
+struct WaitingState {
+    state: MigratingState,
     /// The fence's generation when the state arrived. A later one makes it obsolete.
     generation: u32,
 }
@@ -73,7 +80,7 @@ pub(in crate::grain) struct Entry {
     pub(in crate::grain) last_use: LastUse,
     pub(in crate::grain) admission: EntryAdmission,
     /// Allocated on first use, to keep idle entries small.
-    state: OnceBox<Mutex<Option<MigratingState>>>,
+    state: OnceBox<Mutex<Option<WaitingState>>>,
 }
 
 impl Entry {
@@ -102,9 +109,14 @@ impl Entry {
         }
     }
 
-    pub(in crate::grain) fn set_state(&self, bytes: Bytes) {
+    /// Changes the state that waits for the next activation, which is empty if there is none.
+    pub(in crate::grain) fn change_state(&self, change: impl FnOnce(&mut MigratingState)) {
         let generation = self.fence.generation();
-        *self.state.get_or_init(Box::default).lock() = Some(MigratingState { bytes, generation });
+        let mut waiting = self.state.get_or_init(Box::default).lock();
+        let current = waiting.take().filter(|it| it.generation == generation);
+        let mut state = current.map(|it| it.state).unwrap_or_default();
+        change(&mut state);
+        *waiting = Some(WaitingState { state, generation });
     }
 
     pub(in crate::grain) fn bytes(&self) -> KeyBytes {
@@ -158,21 +170,39 @@ impl Owner for Entry {
         Self::is_moving(self)
     }
 
-    fn is_passivating(&self) -> bool {
-        self.is_passivating.load(Ordering::Relaxed)
+    fn keep_timers(&self, timers: Vec<MovingTimer>) {
+        self.change_state(|state| state.timers.extend(timers));
+    }
+
+    fn take_timers(&self) -> Vec<MovingTimer> {
+        self.take_state().map(|it| it.timers).unwrap_or_default()
+    }
+
+    fn report_lost_timer(&self, key: &str) {
+        if let Some(host) = self.host.upgrade()
+            && let Some(line) = (host.router.system()).line_for_failure(
+                "lost timer",
+                host.name(),
+                self.path().as_str(),
+            )
+        {
+            tracing::warn!(
+                grain = ?self.path(),
+                timer = key,
+                omitted = line.omitted,
+                "a timer did not move with its grain; set it in a start hook, or with `after` and a handler whose \
+                 arguments can be sent"
+            );
+        }
     }
 
     fn mark_stale(&self) {
         self.generation.store(SUPERSEDED, Ordering::Relaxed);
     }
 
-    fn contests(&self) -> u32 {
-        // No other node can serve a strict grain while its lease is valid.
-        if self.is_strict {
-            0
-        } else {
-            self.fence.contests()
-        }
+    fn must_delay_load(&self) -> bool {
+        // A lease already keeps two nodes from serving a strict grain.
+        !self.is_strict && self.fence.holds_loads()
     }
 
     fn stored_key(&self) -> Vec<u8> {
@@ -380,16 +410,27 @@ impl Entry {
         })
     }
 
-    /// Returns the serialized state that waits for the next activation.
-    pub(in crate::grain) fn state(&self) -> Option<Bytes> {
-        let state = self.state.get()?.lock().clone()?;
-        (state.generation == self.fence.generation()).then_some(state.bytes)
+    /// Returns the state that waits for the next activation.
+    pub(in crate::grain) fn state(&self) -> Option<MigratingState> {
+        let waiting = self.state.get()?.lock();
+        let current = waiting
+            .as_ref()
+            .filter(|it| it.generation == self.fence.generation());
+        current.map(|it| it.state.clone())
     }
 
-    pub(in crate::grain) fn clear_state(&self) {
-        if let Some(state) = self.state.get() {
-            *state.lock() = None;
+    pub(in crate::grain) fn take_state(&self) -> Option<MigratingState> {
+        let waiting = self.state.get()?.lock().take()?;
+        (waiting.generation == self.fence.generation()).then_some(waiting.state)
+    }
+
+    /// Takes the migrated fields, and leaves any timers for the activation.
+    pub(in crate::grain) fn take_fields(&self) -> Option<Bytes> {
+        let MigratingState { fields, timers } = self.take_state()?;
+        if !timers.is_empty() {
+            self.keep_timers(timers);
         }
+        fields
     }
 
     /// Activates the grain for its held calls. Returns `false` if they are still held.

@@ -15,7 +15,8 @@ use crate::actor::admission::Admission;
 use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
-use crate::actor::cell::EvictionScope;
+use crate::actor::cell::services::Owner;
+use crate::actor::cell::{EvictionScope, HostedMessage, SystemMessage};
 use crate::actor::meter::Measure;
 use crate::actor::refs::target::Activations;
 use crate::actor::{SendFault, SpawnError, StopKind, StopReason, WireName};
@@ -30,6 +31,7 @@ use crate::grain::directory::eviction::{Rules, Tracker};
 use crate::grain::directory::keep_alive::KeptKeys;
 use crate::grain::directory::key_hash::KeyHashing;
 use crate::grain::directory::refusal::Writers;
+use crate::grain::directory::residents::Residents;
 use crate::grain::directory::shedding::Refusals;
 use crate::grain::directory::slot::{Activation, Aftermath};
 use crate::grain::directory::vtable::{BoxedKey, KindVTable};
@@ -60,6 +62,7 @@ pub(in crate::grain) struct Host {
     entries: DashMap<KeyBytes, Arc<Entry>, KeyHashing>,
     insertions: AtomicU64,
     pub(in crate::grain) subscriptions: Subscriptions,
+    pub(in crate::grain) residents: Residents,
     pub(in crate::grain) live: Registry,
     active: AtomicUsize,
     changed: Box<[Notify]>,
@@ -90,7 +93,14 @@ impl Host {
     }
 
     pub(in crate::grain) fn is_kept(&self, entry: &Entry) -> bool {
-        (self.kept()).is_some_and(|kept| kept.contains(entry.bytes().as_slice()))
+        self.kept().is_some_and(|listed| {
+            let key = entry.bytes();
+            listed.contains(key.as_slice()) || self.residents.is_kept(key.as_slice())
+        })
+    }
+
+    pub(in crate::grain) fn is_singleton(&self, key: &KeyBytes) -> bool {
+        self.singletons.contains(key)
     }
 
     pub(in crate::grain) fn is_stateless(&self) -> bool {
@@ -144,6 +154,7 @@ impl Host {
             entries: DashMap::default(),
             insertions: AtomicU64::new(0),
             subscriptions: Subscriptions::default(),
+            residents: Residents::default(),
             live: Registry::default(),
             active: AtomicUsize::new(0),
             changed: (0..=u8::MAX).map(|_| Notify::new()).collect(),
@@ -203,6 +214,9 @@ impl Host {
         if let Some(shard) = entry.shard.get() {
             *shard.lock() = None;
         }
+        for timer in entry.take_timers() {
+            entry.report_lost_timer(&timer.key);
+        }
         self.entries
             .remove_if(&entry.bytes(), |_, found| std::ptr::eq(&**found, entry));
     }
@@ -256,7 +270,12 @@ impl Host {
             entry.stays_deleted.store(false, Ordering::Relaxed);
             let system = self.router.system();
             match (kind.spawn)(system, grain, Arc::clone(entry), grant, &kind.options) {
-                Ok(actor) => Ok(Live { actor }),
+                Ok(actor) => {
+                    if entry.state().is_some() {
+                        actor.send_system(SystemMessage::Hosted(HostedMessage::AdoptTimers));
+                    }
+                    Ok(Live { actor })
+                }
                 Err(SpawnError::Stopping) => Err(SendFault::Stopped),
                 Err(error) => Err(SendFault::GrainNotStarted(error.to_string().into())),
             }
@@ -292,14 +311,12 @@ impl Host {
         }
         let created = catch(|| {
             let mut grain = (kind.factory)(entry.key.value());
-            if let Some(migration) = &kind.migration
-                && let Some(state) = entry.state()
+            if let Some(fields) = entry.take_fields()
+                && let Some(migration) = &kind.migration
                 && let Some(remote) = self.router.remote()
+                && let Err(error) = remote.within(|| migration.restore(&mut *grain, &fields))
             {
-                entry.clear_state();
-                if let Err(error) = remote.within(|| migration.restore(&mut *grain, &state)) {
-                    migration_failed(entry, &error);
-                }
+                migration_failed(entry, &error);
             }
             grain
         });
@@ -336,6 +353,7 @@ impl Host {
         // It may have been stopped before its load.
         drop(entry.admission.take_permit());
         self.resume(entry, None, Entrance::ACCEPTED);
+        self.residents.note_end(|| entry.bytes());
         let was_active = self.active.fetch_sub(1, Ordering::Relaxed);
         debug_assert!(was_active > 0, "an activation ends once");
     }

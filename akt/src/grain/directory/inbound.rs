@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
-
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::services::Owner;
 use crate::actor::{AskFault, CallInfo, InboundCall, SendFault, StopKind};
 use crate::grain::directory::activation::Parcel;
 use crate::grain::directory::delivery::{Rejection, Returned};
-use crate::grain::directory::entry::Entry;
+use crate::grain::directory::entry::{Entry, MigratingState};
 use crate::grain::directory::host::Host;
+use crate::grain::directory::residents::Check;
 use crate::grain::status::activity::is_permitted;
 use crate::remote::{LocalGrain, OperationError, ReturnedCall};
 use crate::wire::KeyBytes;
@@ -169,7 +168,10 @@ impl Host {
     }
 
     /// Accepts a migrating grain's state, and activates the grain once it is claimed.
-    pub(in crate::grain) fn receive_state(self: Arc<Self>, key: &[u8], state: Bytes) {
+    pub(in crate::grain) fn receive_state(self: Arc<Self>, key: &[u8], state: &MigratingState) {
+        if self.is_durable() {
+            self.residents.check(key, Check::Kept);
+        }
         while let Ok(entry) = self.entry_for(key) {
             // After a partition, the grain can be active on both nodes. The owner's state wins.
             if entry.activation().is_some() {
@@ -178,7 +180,7 @@ impl Host {
                 }
                 entry.stop(StopKind::Kill);
             }
-            entry.set_state(state.clone());
+            entry.change_state(|waiting| waiting.clone_from(state));
             if !matches!(self.offer_activation(&entry), Err(Rejection::Removed)) {
                 return;
             }

@@ -1,34 +1,29 @@
-//! Grains that stay active without being called.
+//! The control log's list of grains that stay active without being called.
 //!
 //! The control log records each as a schedule that is never due. Every host keeps a copy of the list,
 //! and activates the grains on it that it owns. So once a host has the list, it needs no quorum to
 //! replace a lost node.
 //!
-//! A purge, an erasure or an expiry takes the grain off the list. A host could not decide that from the
-//! store, where a purged grain looks like one that has no state to store.
+//! A durable grain is on the list only if akt 0.1 has put it there. A purge, an erasure or an expiry takes it off.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
-use crate::actor::{Actor, Ctx};
 use crate::base::identity::Identity;
 use crate::base::time;
 use crate::cluster::control::state::{Job, Op, Timing};
 use crate::grain::directory::host::Host;
 use crate::grain::directory::pace::Pace;
-use crate::grain::handle::Grains;
 use crate::grain::schedule::{NEVER, commit, invalid};
 use crate::grain::service::Service;
-use crate::grain::spec::{Grain, kind_of};
 use crate::remote::{OperationError, Remote, Request};
-use crate::system::SystemExt;
 use crate::wire::{KeyBytes, KindId, MethodId};
 
 /// Marks a schedule as the record of a grain that is kept alive. It is part of the stored format.
@@ -74,52 +69,6 @@ impl KeptKeys {
     }
 }
 
-impl Grains {
-    /// Sets whether a grain stays active without being called. See [`Ctx::keep_alive`].
-    ///
-    /// # Errors
-    /// Fails if there is no quorum, the control log is full, the key is too long, or this node hosts
-    /// the kind without [`allow_keep_alive`](crate::grain::GrainKind::allow_keep_alive).
-    pub async fn keep_alive<G: Grain>(
-        &self,
-        key: &G::Key,
-        is_kept: bool,
-    ) -> Result<(), OperationError> {
-        let key = KeyBytes::of(key).map_err(invalid)?;
-        set(
-            Arc::clone(&self.service),
-            kind_of::<G>().kind_id(),
-            key,
-            is_kept,
-        )
-        .await
-    }
-}
-
-impl<A: Actor> Ctx<A> {
-    /// Sets whether this grain stays active without being called.
-    ///
-    /// Such a grain is not passivated or evicted. It is activated again after it stops or moves,
-    /// after its node is lost, and after the cluster restarts with its data directories. The setting
-    /// is written to the control log at once, and is not part of a durable grain's transaction. A purge,
-    /// an erasure or an expiry turns it off.
-    ///
-    /// # Errors
-    /// Fails if there is no quorum, the control log is full, or the kind was registered without
-    /// [`allow_keep_alive`](crate::grain::GrainKind::allow_keep_alive).
-    pub fn keep_alive(&self, is_kept: bool) -> BoxFuture<'static, Result<(), OperationError>>
-    where
-        A: Grain,
-    {
-        let key = self.identity::<<A as Grain>::Key>().map(KeyBytes::of);
-        let (Some(service), Some(Ok(key))) = (Service::of(&self.system()), key) else {
-            let error = invalid("only a grain that a node has activated can be kept alive");
-            return Box::pin(std::future::ready(Err(error)));
-        };
-        set(service, kind_of::<A>().kind_id(), key, is_kept)
-    }
-}
-
 /// The names under which the control log may record a grain.
 struct Names {
     /// The usual name, unless another grain whose key has the same hash holds it.
@@ -138,7 +87,7 @@ async fn names(service: &Service, kind: KindId, key: &[u8]) -> Result<Names, Ope
     })
 }
 
-fn set(
+pub(in crate::grain) fn set_listed(
     service: Arc<Service>,
     kind: KindId,
     key: KeyBytes,
@@ -229,16 +178,9 @@ pub(in crate::grain) async fn end(
     kind: KindId,
     key: &[u8],
 ) -> Result<(), OperationError> {
-    let is_in_copy = match service.hosts.get(&kind).map(|host| host.kept()) {
-        Some(None) => return Ok(()),
-        Some(Some(kept)) => kept.contains(key),
-        None => false,
-    };
-    // The copy may be behind, and a node that does not host the kind has none.
-    let listed = if is_in_copy {
-        Some(Ok(true))
-    } else {
-        time::within(PROPAGATION, is_listed(&service, kind, key)).await
+    let listed = match service.hosts.get(&kind).and_then(|host| host.kept()) {
+        Some(copy) => Some(Ok(copy.contains(key))),
+        None => time::within(PROPAGATION, is_listed(&service, kind, key)).await,
     };
     let Some(Ok(is_kept)) = listed else {
         tracing::warn!(
@@ -248,7 +190,7 @@ pub(in crate::grain) async fn end(
         return Ok(());
     };
     if is_kept {
-        set(service, kind, KeyBytes::unchecked(key), false).await?;
+        set_listed(service, kind, KeyBytes::unchecked(key), false).await?;
     }
     Ok(())
 }
@@ -269,8 +211,14 @@ async fn is_listed(service: &Service, kind: KindId, key: &[u8]) -> Result<bool, 
     Ok(false)
 }
 
+/// Follows the list, once the cluster has a control log.
+pub(in crate::grain) async fn run(service: Arc<Service>) {
+    service.coordinator().cluster.control().leader_known().await;
+    join(read_list(Arc::clone(&service)), reactivate(service)).await;
+}
+
 /// Keeps the hosts' copies of the list up to date.
-pub(in crate::grain) async fn read_list(service: Arc<Service>) {
+async fn read_list(service: Arc<Service>) {
     let control = service.coordinator().cluster.control();
     let copies = || {
         let hosts = service.hosts.iter();
@@ -298,7 +246,7 @@ pub(in crate::grain) async fn read_list(service: Arc<Service>) {
 }
 
 /// Activates the listed grains that this node owns and that are not active.
-pub(in crate::grain) async fn reactivate(service: Arc<Service>) {
+async fn reactivate(service: Arc<Service>) {
     let coordinator = service.coordinator();
     let mut pace = Pace::new(coordinator.hosting.reactivation_rate);
     loop {
@@ -318,7 +266,7 @@ pub(in crate::grain) async fn reactivate(service: Arc<Service>) {
     }
 }
 
-fn is_missing(host: &Host, key: &[u8]) -> bool {
+pub(in crate::grain) fn is_missing(host: &Host, key: &[u8]) -> bool {
     let router = &host.router;
     let coordinator = &router.coordinator;
     let kind = host.kind_id();

@@ -16,6 +16,7 @@ pub(super) mod keep_alive;
 pub(super) mod key_hash;
 pub(super) mod pace;
 pub(super) mod refusal;
+pub(super) mod residents;
 pub(super) mod shedding;
 pub(super) mod slot;
 pub(super) mod vtable;

@@ -25,7 +25,7 @@ impl Grains {
     ///
     /// # Errors
     /// Fails if the store is not encrypted, or if a store or the grain cannot be reached. The erasure
-    /// may then be incomplete, so repeat it. A grain that is kept alive also needs a quorum.
+    /// may then be incomplete, so repeat it.
     pub async fn erase<G: Grain + Durable>(&self, key: &G::Key) -> Result<(), AskFault> {
         let key = KeyBytes::of(key).map_err(SendFault::GrainKey)?;
         let stored = self

@@ -7,10 +7,9 @@ use std::time::Duration;
 use futures_util::future::join;
 
 use crate::base::limits::{
-    CONTEST_CHECK_RATE, RESTORE_CHECK_INTERVAL, STORE_PROBE_INTERVAL, STORE_PROBE_TIMEOUT,
+    CONTEST_INTERVAL, RESTORE_CHECK_INTERVAL, STORE_PROBE_INTERVAL, STORE_PROBE_TIMEOUT,
 };
 use crate::base::time::{self, Pulse};
-use crate::grain::proto::Contest;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
 use crate::persistence::journal::poll_timer::{PollTimer, SKIP_LIMIT};
@@ -87,22 +86,27 @@ async fn probe_writes(journal: &Journal) {
     }
 }
 
-/// Gives every durable activation a turn after another node may have served it, so that one that
-/// gets no message also finds out.
-///
-/// An ongoing contest may never end, so it concerns only those for whose reply a caller is waiting.
-pub(super) async fn check_contested(service: Arc<Service>) {
-    const PAUSE: Duration = Duration::from_millis(100);
+/// Has a grain check the store if a caller waits for a reply that it has kept. That caller sends no further message,
+/// and the event that it waits for may have happened on another node.
+pub(super) async fn check_awaited(service: Arc<Service>) {
+    let journal = Journal::of(service.coordinator().cluster.system());
+    let sharing = &journal.sharing;
     loop {
-        let contest = service.coordinator().fence.next_contest().await;
+        if time::within(CONTEST_INTERVAL, sharing.next_contest())
+            .await
+            .is_none()
+        {
+            if !sharing.is_assured() {
+                sharing.contest_all();
+            }
+            continue;
+        }
         let hosts = service.hosts.values().filter(|host| host.is_durable());
-        let entries: Vec<_> = hosts
-            .flat_map(|host| host.entries())
-            .filter(|entry| contest == Contest::Ended || entry.has_open_replies())
-            .collect();
-        for entries in entries.chunks(CONTEST_CHECK_RATE / 10) {
-            entries.iter().for_each(|entry| entry.check_fence());
-            time::sleep(PAUSE).await;
+        for entry in hosts.flat_map(|host| host.entries()) {
+            tokio::task::consume_budget().await;
+            if entry.has_open_replies() {
+                entry.check_fence();
+            }
         }
     }
 }

@@ -14,6 +14,7 @@ pub(crate) mod hosts;
 pub mod index;
 mod rehomed;
 mod renamed;
+pub(super) mod residents;
 mod scanner;
 mod schema;
 mod store_clock;
@@ -144,6 +145,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         }));
     }
     tasks.extend(Runner::of(Arc::clone(service)).start());
+    tasks.extend(hosts::exchange_promises(service, &durable.kinds));
     let schemas = schema::record(Arc::clone(service), Arc::clone(&durable));
     tasks.push(spawn_on(system.runtime(), schemas));
     let renames = renamed::check(Arc::clone(service));
@@ -155,13 +157,14 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     system.insert_extension(Arc::clone(&durable));
     Journal::of(system).start_expiry(system);
     tasks.extend([
-        spawn_on(
-            system.runtime(),
-            health::check_contested(Arc::clone(service)),
-        ),
+        spawn_on(system.runtime(), health::check_awaited(Arc::clone(service))),
         spawn_on(
             system.runtime(),
             agreement::monitor(Arc::clone(service), Arc::clone(&durable)),
+        ),
+        spawn_on(
+            system.runtime(),
+            residents::run(Arc::clone(service), Arc::clone(&durable)),
         ),
         spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
     ]);
@@ -362,6 +365,14 @@ impl DurableGrains for DurableService {
                 ))
             })
         })
+    }
+
+    fn kept_changed(&self, entity: &EntityId, is_kept: bool) {
+        if let Some(service) = self.service.upgrade()
+            && let Some(host) = service.hosts.get(&KindId::of(&entity.kind))
+        {
+            host.residents.note_change(&entity.key, is_kept);
+        }
     }
 
     fn erase_dropped<'a>(&'a self, write: &'a mut Write, from: Bytes) -> BoxFuture<'a, ()> {

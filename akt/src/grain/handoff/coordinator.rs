@@ -51,7 +51,7 @@ pub(in crate::grain) struct View {
     /// This node hosts nothing and runs no rounds, because it has no direct link to some member.
     pub(in crate::grain) is_withdrawn: bool,
     /// The participants other than this node.
-    pub(super) peers: Arc<[NodeId]>,
+    pub(in crate::grain) peers: Arc<[NodeId]>,
     pub(super) contacts: Arc<[NodeId]>,
     /// The earlier layouts back to the last settled one, or `None` if they are unknown.
     history: Option<Vec<Arc<Layout>>>,
@@ -214,6 +214,21 @@ impl Coordinator {
         nodes.into_keys().collect()
     }
 
+    /// Promises a peer not to take over its durable grains for a while, unless this node counts it as down.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn promise(&self, node: NodeId) -> Option<crate::grain::proto::Promise> {
+        // The lock orders this with the update that declares the node down.
+        let mut state = self.state.lock();
+        let now = self.fence.elapsed();
+        state.roster.promise(now, node)
+    }
+
+    /// Returns the other nodes that will never host a grain again.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn gone(&self) -> Vec<NodeId> {
+        self.state.lock().roster.gone().collect()
+    }
+
     /// Returns a copy of the view that can be held across an await.
     pub(super) fn snapshot(&self) -> View {
         View::clone(&self.view())
@@ -293,9 +308,8 @@ impl Coordinator {
 
         let result = change(roster, now);
 
-        if let Some(contest) = roster.poll_contest(now) {
-            self.fence.contest(contest);
-        }
+        // Before the view that lets this node take over, so that each activation under it sees the hold.
+        self.fence.hold_loads_until(roster.promised_until());
         let mut view = self.next_view(roster, &old, is_closed, now);
         let has_readmitted = returning.iter().any(|node| !roster.was_down(*node));
         view.revise_history(roster, &old, has_readmitted);
@@ -320,6 +334,9 @@ impl Coordinator {
         }
         let nodes: Vec<_> = members.iter().map(|member| member.node).collect();
         roster.handle_members(now, &nodes);
+        if let Some(node) = self.cluster.take_crashed() {
+            roster.handle_crash(now, node);
+        }
         let excluded = members.iter().filter(|member| !member.exclusion.is_none());
         roster.exclusions = excluded
             .map(|member| (member.node, member.exclusion.clone()))

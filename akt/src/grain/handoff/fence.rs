@@ -1,13 +1,11 @@
 //! Invalidation of all activations on a node that was paused or declared down.
 
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::Notify;
 
 use crate::base::time::{self, Instant};
-use crate::grain::proto::Contest;
 
 const DISARMED: u64 = u64::MAX;
 
@@ -21,12 +19,8 @@ pub(in crate::grain) struct Fence {
     expiring: Mutex<()>,
     origin: Instant,
     max_pause: Duration,
-    /// Counts the [`Contest`]s. A durable activation checks the store when this has changed.
-    contests: AtomicU32,
-    ended_contests: AtomicU32,
-    contested: Notify,
-    /// One of the contests since the last [`Fence::next_contest`] was [`Contest::Ended`].
-    has_contest_ended: AtomicBool,
+    /// Milliseconds after `origin` until which a node that is down may still answer from its durable grains.
+    loads_held_until: AtomicU64,
 }
 
 impl Fence {
@@ -37,10 +31,7 @@ impl Fence {
             expiring: Mutex::new(()),
             origin: time::now(),
             max_pause,
-            contests: AtomicU32::new(0),
-            ended_contests: AtomicU32::new(0),
-            contested: Notify::new(),
-            has_contest_ended: AtomicBool::new(false),
+            loads_held_until: AtomicU64::new(0),
         }
     }
 
@@ -74,31 +65,15 @@ impl Fence {
         );
     }
 
-    pub(super) fn contest(&self, contest: Contest) {
-        self.contests.fetch_add(1, Ordering::AcqRel);
-        self.ended_contests
-            .fetch_add(u32::from(contest == Contest::Ended), Ordering::AcqRel);
-        self.has_contest_ended
-            .fetch_or(contest == Contest::Ended, Ordering::AcqRel);
-        self.contested.notify_one();
+    pub(super) fn hold_loads_until(&self, elapsed: Duration) {
+        self.loads_held_until
+            .store(millis(elapsed), Ordering::Release);
     }
 
-    pub(in crate::grain) fn contests(&self) -> u32 {
-        self.contests.load(Ordering::Acquire)
-    }
-
-    pub(in crate::grain) fn ended_contests(&self) -> u32 {
-        self.ended_contests.load(Ordering::Acquire)
-    }
-
-    /// Waits for the next [`Contest`]. Only one task may call this.
-    pub(in crate::grain) async fn next_contest(&self) -> Contest {
-        self.contested.notified().await;
-        if self.has_contest_ended.swap(false, Ordering::AcqRel) {
-            Contest::Ended
-        } else {
-            Contest::Ongoing
-        }
+    /// Returns `true` while a durable grain must not be loaded, because it may be one of a node that is down.
+    pub(in crate::grain) fn holds_loads(&self) -> bool {
+        let until = self.loads_held_until.load(Ordering::Acquire);
+        until > 0 && millis(self.elapsed()) <= until
     }
 
     pub(super) fn elapsed(&self) -> Duration {

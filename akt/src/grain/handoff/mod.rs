@@ -61,6 +61,7 @@ mod strict;
 #[cfg(test)]
 #[cfg(feature = "full")]
 mod tests;
+mod timers;
 
 #[cfg(feature = "persistence")]
 pub(super) use coordinator::NO_HOST;

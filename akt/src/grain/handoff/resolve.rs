@@ -161,12 +161,17 @@ async fn transfer_state(
     let Some(state) = entry.state().filter(|_| is_ordered) else {
         return true;
     };
-    let bytes = state.len();
+    let bytes = state.fields.as_ref().map_or(0, bytes::Bytes::len);
     let transfer = Request::Transfer {
         digest: view.layout.digest,
         kind: entry.kind(),
         key: entry.key_bytes(),
-        state: state.into(),
+        fields: state.fields.map(Vec::from),
+        timers: state
+            .timers
+            .into_iter()
+            .map(super::timers::to_wire)
+            .collect(),
     };
     match coordinator.request(owner, &transfer).await {
         Ok(Response::Done) => {}
@@ -175,6 +180,6 @@ async fn transfer_state(
         }
         _ => return false,
     }
-    entry.clear_state();
+    entry.take_state();
     true
 }

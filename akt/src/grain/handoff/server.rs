@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::actor::{AskFault, InboundCall, StopKind};
 use crate::base::{limits, time};
 use crate::dispatch::task;
+use crate::grain::directory::entry::MigratingState;
 use crate::grain::handoff::{Coordinator, View};
 use crate::grain::proto::{Request, Response, Status};
 use crate::grain::service::Service;
@@ -32,13 +33,16 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
             digest,
             kind,
             key,
-            state,
+            fields,
+            timers,
         } => {
             // The guard keeps a newer view from being reported until the entry exists.
             let view = service.coordinator().view();
             let agrees = view.layout.digest == digest;
             if agrees && let Some(host) = service.any_host(kind) {
-                host.receive_state(&key, state.into());
+                let fields = fields.map(Into::into);
+                let timers = timers.into_iter().map(super::timers::from_wire).collect();
+                host.receive_state(&key, &MigratingState { fields, timers });
             }
             respond(call, &done_if(agrees));
         }
@@ -80,7 +84,6 @@ async fn probe(
     partition: Option<Vec<(SocketAddr, u64)>>,
 ) -> Response {
     let (status, discard) = coordinator.update(|roster, now| {
-        roster.handle_contest(now, from, partition.is_some());
         let keeps = partition.map(|side| {
             let side = side
                 .into_iter()

@@ -55,7 +55,8 @@ impl SessionKey {
 #[derive(PartialEq, Eq)]
 struct Incidents {
     generation: u32,
-    ended_contests: u32,
+    #[cfg(feature = "persistence")]
+    contests: u32,
     #[cfg(feature = "persistence")]
     restores: u32,
 }
@@ -66,7 +67,10 @@ impl Incidents {
         let journal = coordinator.cluster.system().extension::<Journal>();
         Self {
             generation: coordinator.fence.generation(),
-            ended_contests: coordinator.fence.ended_contests(),
+            #[cfg(feature = "persistence")]
+            contests: journal
+                .as_ref()
+                .map_or(0, |it| it.sharing.general_contests()),
             #[cfg(feature = "persistence")]
             restores: journal.map_or(0, |journal| journal.restores()),
         }

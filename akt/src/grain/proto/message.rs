@@ -52,7 +52,8 @@ pub(in crate::grain) enum Request {
         digest: u64,
         kind: KindId,
         key: Vec<u8>,
-        state: Vec<u8>,
+        fields: Option<Vec<u8>>,
+        timers: Vec<Timer>,
     },
     /// Deactivates a grain. `how` is the code of a `StopKind`.
     Stop {
@@ -66,6 +67,20 @@ pub(in crate::grain) enum Request {
     Store,
     /// Asks for the types of the fields that the node's grains carry along when they move.
     MigratedTypes,
+}
+
+/// A timer of a grain that moves.
+#[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
+pub(in crate::grain) struct Timer {
+    pub(in crate::grain) key: String,
+    pub(in crate::grain) call: Option<TimerCall>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
+pub(in crate::grain) struct TimerCall {
+    pub(in crate::grain) delay: std::time::Duration,
+    pub(in crate::grain) method: u32,
+    pub(in crate::grain) arguments: Vec<u8>,
 }
 
 /// The migrated types of a kind that a node hosts.

@@ -7,5 +7,7 @@ mod roster;
 mod tests;
 
 pub(super) use layout::Layout;
-pub(super) use message::{MigratedKind, Request, Response, Status};
-pub(super) use roster::{Contest, Roster};
+pub(super) use message::{MigratedKind, Request, Response, Status, Timer, TimerCall};
+#[cfg(feature = "persistence")]
+pub(super) use roster::Promise;
+pub(super) use roster::Roster;

@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::base::limits::CONTEST_INTERVAL;
+use crate::base::limits::CRASH_HOLD;
 use crate::cluster::Exclusion;
 use crate::grain::proto::{Layout, Status};
 use crate::remote::NodeId;
@@ -32,12 +32,10 @@ struct Peer {
     /// Other nodes may have served its grains while it was down, so one side must discard its
     /// activations.
     was_replaced: bool,
-    /// When it was last declared down.
-    down_since: Duration,
-    /// Its last probe said that it had declared this node down.
-    is_contesting: bool,
-    /// It was down, and has come back withdrawn. It has thus discarded its activations.
-    is_back_withdrawn: bool,
+    /// Counts the times that this node has declared it down.
+    term: u32,
+    /// Until then, this node loads none of its durable grains without claiming them.
+    promised_until: Duration,
 }
 
 impl Peer {
@@ -45,10 +43,10 @@ impl Peer {
         (self.is_member || self.contact.is_some()) && self.status != Some(Status::Gone)
     }
 
-    fn depart(&mut self, now: Duration) {
+    fn depart(&mut self) {
         self.is_member = false;
         self.contact = None;
-        self.down_since = now;
+        self.term += 1;
         self.was_down = self.status.as_ref().and_then(Status::kinds).is_some();
     }
 }
@@ -63,18 +61,15 @@ pub(in crate::grain) struct Roster {
     peers: BTreeMap<NodeId, Peer>,
     /// The members that have stopped hosting something, possibly including this node.
     pub(in crate::grain) exclusions: BTreeMap<NodeId, Exclusion>,
-    has_contest_ended: bool,
-    /// When to report [`Contest::Ongoing`] next.
-    next_contest: Duration,
 }
 
-/// Another node may have served this node's grains, because the two had declared each other down.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::grain) enum Contest {
-    /// The node is still down, and may be running on the other side of a partition.
-    Ongoing,
-    /// It has discarded its activations, has withdrawn, or has restarted.
-    Ended,
+/// A node's word that it will not take over a peer's durable grains for a while.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[cfg(feature = "persistence")]
+pub(in crate::grain) struct Promise {
+    pub(in crate::grain) duration: Duration,
+    /// If it is the same as in an earlier promise, the node has taken over nothing in between.
+    pub(in crate::grain) term: u32,
 }
 
 impl Roster {
@@ -86,8 +81,6 @@ impl Roster {
             down_after,
             peers: BTreeMap::new(),
             exclusions: BTreeMap::new(),
-            has_contest_ended: false,
-            next_contest: Duration::ZERO,
         }
     }
 
@@ -101,10 +94,7 @@ impl Roster {
         for (node, peer) in &mut self.peers {
             let was_alive = peer.is_member || peer.contact.is_some_and(|until| until <= now);
             if was_alive && members.binary_search(node).is_err() {
-                peer.depart(now);
-                if peer.was_down && self.next_contest <= now {
-                    self.next_contest = now + CONTEST_INTERVAL;
-                }
+                peer.depart();
             }
         }
         if self.peers.len() > members.len() + DEPARTED_MAX {
@@ -126,7 +116,6 @@ impl Roster {
         let peer = self.peer(now, node);
         peer.was_down = true;
         peer.was_replaced = true;
-        peer.down_since = now;
         true
     }
 
@@ -144,13 +133,9 @@ impl Roster {
         };
         for (other, replaced) in self.peers.range_mut(at(0)..=at(u64::MAX)) {
             let has_left_address = *other > node && is_member && !replaced.is_present();
-            if !(is_running && (*other < node || has_left_address)) {
-                continue;
+            if is_running && (*other < node || has_left_address) {
+                replaced.status = Some(Status::Gone);
             }
-            // A node that restarts before its heartbeats time out has served nothing on its own.
-            let was_away = replaced.was_down && now > replaced.down_since + Duration::from_secs(1);
-            self.has_contest_ended |= was_away && replaced.status != Some(Status::Gone);
-            replaced.status = Some(Status::Gone);
         }
     }
 
@@ -159,42 +144,44 @@ impl Roster {
         self.peer(now, node).contact = Some(now.saturating_add(self.down_after));
     }
 
-    /// Records whether a node's probe reported a partition. It stops doing so once one of the two
-    /// sides has discarded its activations, even if this node never declared it down.
-    pub(in crate::grain) fn handle_contest(
-        &mut self,
-        now: Duration,
-        node: NodeId,
-        is_contesting: bool,
-    ) {
-        let was_contesting =
-            std::mem::replace(&mut self.peer(now, node).is_contesting, is_contesting);
-        self.has_contest_ended |= was_contesting && !is_contesting;
-    }
-
-    /// Returns a reason for durable activations to check the store.
-    ///
-    /// A node that stays down may stop at any time without this one learning of it. So the checks
-    /// repeat, and their interval bounds the age of a stale read.
-    pub(in crate::grain) fn poll_contest(&mut self, now: Duration) -> Option<Contest> {
-        // A withdrawn node exchanges no probes, so nothing else would end its contest.
-        for (node, peer) in &mut self.peers {
-            let exclusion = self.exclusions.get(node);
-            let is_back = peer.was_down && exclusion.is_some_and(|it| it.is_withdrawn);
-            self.has_contest_ended |= is_back && !peer.is_back_withdrawn;
-            peer.is_back_withdrawn = is_back;
-        }
-        if std::mem::take(&mut self.has_contest_ended) {
-            return Some(Contest::Ended);
-        }
-        let is_away = |peer: &Peer| {
-            peer.was_down && !peer.is_back_withdrawn && peer.status != Some(Status::Gone)
-        };
-        if now < self.next_contest || !self.peers.values().any(is_away) {
+    /// Returns `None` unless the node takes part in handoffs, so that each of its grains needs a claim.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn promise(&mut self, now: Duration, node: NodeId) -> Option<Promise> {
+        let is_withdrawn = self.is_withdrawn(node);
+        let peer = self.peers.get_mut(&node)?;
+        let has_kinds = peer.status.as_ref().and_then(Status::kinds).is_some();
+        if !peer.is_present() || peer.was_down || !has_kinds || is_withdrawn {
             return None;
         }
-        self.next_contest = now + CONTEST_INTERVAL;
-        Some(Contest::Ongoing)
+        peer.promised_until = now.saturating_add(self.down_after);
+        Some(Promise {
+            duration: self.down_after,
+            term: peer.term,
+        })
+    }
+
+    /// Records that no member has heard from the node for a moment. It then stops relying on any promise.
+    pub(in crate::grain) fn handle_crash(&mut self, now: Duration, node: NodeId) {
+        if let Some(peer) = self.peers.get_mut(&node) {
+            peer.promised_until = peer.promised_until.min(now + CRASH_HOLD);
+        }
+    }
+
+    /// Returns when the last promise to a node that is down ends. One that has left or withdrawn has no activations.
+    pub(in crate::grain) fn promised_until(&self) -> Duration {
+        let down = self.peers.iter().filter(|(node, peer)| {
+            peer.was_down && peer.status != Some(Status::Gone) && !self.is_withdrawn(**node)
+        });
+        down.map(|(_, peer)| peer.promised_until)
+            .max()
+            .unwrap_or_default()
+    }
+
+    /// Returns the nodes that have handed off their grains for good, or whose address another has taken.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn gone(&self) -> impl Iterator<Item = NodeId> {
+        let peers = self.peers.iter();
+        peers.filter_map(|(node, peer)| (peer.status == Some(Status::Gone)).then_some(*node))
     }
 
     pub(in crate::grain) fn is_withdrawn(&self, node: NodeId) -> bool {
@@ -220,7 +207,6 @@ impl Roster {
     /// Readmits a node that was down, once one of the two sides has discarded its activations.
     pub(in crate::grain) fn readmit(&mut self, node: NodeId) {
         if let Some(peer) = self.peers.get_mut(&node) {
-            self.has_contest_ended |= peer.was_down;
             peer.was_down = false;
             peer.was_replaced = false;
         }

@@ -169,7 +169,8 @@ fn wire_format_is_stable() {
             digest,
             kind,
             key: key(),
-            state: vec![3],
+            fields: Some(vec![3]),
+            timers: Vec::new(),
         },
         Request::Stop {
             kind,

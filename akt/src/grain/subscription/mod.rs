@@ -13,6 +13,7 @@ use tokio::sync::SetOnce;
 
 use crate::actor::StopReason;
 use crate::grain::directory::host::Host;
+use crate::grain::directory::residents::Check;
 use crate::wire::KeyBytes;
 
 /// The grains of one kind that have subscribed on this node.
@@ -44,6 +45,10 @@ impl Subscriptions {
     pub(super) fn end(&self, key: &KeyBytes, reason: StopReason) {
         if let Some(subscription) = self.find(key) {
             let _ = subscription.ended.set(reason);
+            if subscription.host.is_durable() {
+                let key = bytes::Bytes::copy_from_slice(key.as_slice());
+                (subscription.host.residents).check_later(key, Check::Unsubscribed);
+            }
         }
     }
 }
@@ -54,6 +59,7 @@ pub(super) fn subscribe(
     key: &KeyBytes,
     uid: u64,
 ) -> impl Future<Output = StopReason> + Send + use<> {
+    outlast_crash(&host, key);
     let mut table = host.subscriptions.0.lock();
     // Dropping a subscription locks the table, so `known` must outlive the guard.
     let known = table.get(key).and_then(Weak::upgrade);
@@ -70,6 +76,24 @@ pub(super) fn subscribe(
     drop(table);
     drop(known);
     async move { subscription.wait().await }
+}
+
+/// Arranges that the next owner activates the grain if this node is lost, or else reports that it will not.
+fn outlast_crash(host: &Host, key: &KeyBytes) {
+    #[cfg(feature = "persistence")]
+    if host.is_durable() {
+        return super::durable::residents::note_subscription(host, key.as_slice());
+    }
+    if host.kept().is_none()
+        && !host.is_singleton(key)
+        && host.router.remote().is_some()
+        && (host.router.system()).is_first_warning("subscriber that is not kept", host.name())
+    {
+        tracing::warn!(
+            kind = host.name(),
+            "a subscribed grain stops listening if its node crashes; make the kind durable, or keep the grain alive"
+        );
+    }
 }
 
 impl Subscription {

@@ -15,6 +15,7 @@ use crate::base::limits::STORE_PAGE;
 use crate::base::panic::{catch, discard};
 use crate::persistence::FailedCall;
 use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::residence::Residence;
 use crate::persistence::records::stored_call::{Repeat, StoredCall};
 use crate::persistence::records::task::{self, StoredTask};
 use crate::persistence::store::{EntityId, Record, RecordId};
@@ -155,13 +156,17 @@ impl StoredKind {
     ) -> Result<Page<(Bytes, WaitingCall), RecordId>, DataError> {
         let records = read(self.store().await?.scheduled(after, STORE_PAGE)).await?;
         let last = records.last().filter(|_| records.len() >= STORE_PAGE);
-        let calls = records.iter().filter(|record| !is_erased(record));
+        let calls = records.iter().filter(|record| is_call(record));
         let calls = calls.map(|record| (record.entity.key.clone(), self.waiting_call(record)));
         Ok(Page {
             items: calls.collect(),
             next: last.map(Record::id),
         })
     }
+}
+
+fn is_call(record: &Record) -> bool {
+    !is_erased(record) && Residence::of_name(&record.name).is_none()
 }
 
 fn is_erased(record: &Record) -> bool {
@@ -197,7 +202,7 @@ impl StoredEntity {
     pub fn calls(&self) -> DataStream<WaitingCall> {
         let kind = self.kind.clone();
         self.waiting_records()
-            .try_filter(|record| std::future::ready(!is_erased(record)))
+            .try_filter(|record| std::future::ready(is_call(record)))
             .map_ok(move |record| kind.waiting_call(&record))
             .boxed()
     }

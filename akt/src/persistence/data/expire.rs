@@ -27,6 +27,7 @@ use crate::persistence::journal::polling::RowPoll;
 use crate::persistence::records::format::{self, ERASED_EPOCH, SWEEP_KIND as KIND};
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::residence::Residence;
 use crate::persistence::store::{
     EntityId, ListedEntity, Record, RecordId, Snapshot, Write, bounded, millis,
 };
@@ -338,11 +339,13 @@ impl StoredKind {
         }
         let mut write = entity.with_purge(entity.empty_write(&row)).await?;
         // A durable send that arrives after this point is not among the names, and is delivered.
-        let is_waiting =
-            |name: &Bytes| RecordKind::Reminder.matches(name) || RecordKind::Send.matches(name);
-        if write.delete.iter().any(is_waiting)
-            || entity.waiting_records().try_next().await?.is_some()
-        {
+        let is_waiting = |name: &Bytes| {
+            (RecordKind::Reminder.matches(name) || RecordKind::Send.matches(name))
+                && Residence::of_name(name).is_none()
+        };
+        let calls = entity.waiting_records();
+        let mut calls = calls.try_filter(|record| std::future::ready(is_waiting(&record.name)));
+        if write.delete.iter().any(is_waiting) || calls.try_next().await?.is_some() {
             return Ok(());
         }
         if is_only_read {

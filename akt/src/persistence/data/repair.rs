@@ -88,7 +88,7 @@ impl StoredEntity {
     /// An event that a projection has yet to read is deleted once it has. A grain with more than
     /// 16,384 records takes several writes; repeat the call if it fails.
     ///
-    /// If the grain is kept alive, that is turned off first, and stays off if the purge then fails.
+    /// The grain is no longer kept alive afterward.
     ///
     /// ```
     /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
@@ -98,8 +98,7 @@ impl StoredEntity {
     /// ```
     ///
     /// # Errors
-    /// Fails if the store does, if nothing was ever stored for the grain, or if the grain is kept
-    /// alive and there is no quorum.
+    /// Fails if the store does, or if nothing was ever stored for the grain.
     pub async fn purge(&self) -> Result<Repaired, DataError> {
         let prepare: &Prepare<'_> = &|row, write| {
             Box::pin(async move {
@@ -351,6 +350,22 @@ impl StoredEntity {
         } else {
             Repaired::default()
         }
+    }
+
+    /// Deletes a record without fencing the grain. Returns `false` if it is active, or has been activated meanwhile.
+    pub(crate) async fn delete_if_inactive(
+        &self,
+        name: Bytes,
+        is_active: impl FnOnce() -> bool,
+    ) -> Result<bool, DataError> {
+        let row = self.row().await?;
+        // An activation that begins after the read raises the epoch, so the write precedes its load or conflicts.
+        if is_active() {
+            return Ok(false);
+        }
+        let mut write = self.empty_write(&row);
+        write.delete.push(name);
+        Ok(self.commit(write).await?)
     }
 
     pub(crate) async fn end_keep_alive(&self) -> Result<(), StoreError> {

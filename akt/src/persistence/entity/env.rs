@@ -89,22 +89,39 @@ impl Env {
         false
     }
 
+    /// Returns `true` if a handler that changes nothing needs no write. Only a write tells an actor that is not a
+    /// grain that it is superseded, and only a write postpones a grain's expiry.
+    pub(super) fn may_skip_write(&self) -> bool {
+        let owner = self.actor.base().owner();
+        owner.is_some_and(|owner| !owner.expires())
+    }
+
     /// Counts the occasions on which the store may have stopped matching the state.
     pub(super) fn contests(&self) -> u32 {
-        let owner = self.actor.base().owner();
-        let mut contests = owner.map_or(0, |owner| owner.contests());
-        if owner.is_some() {
-            contests = contests.wrapping_add(self.journal.sharing.general_contests());
-        }
-        if self.is_strict() {
-            contests = contests.wrapping_add(self.journal.sharing.contests());
-        }
+        let contests = if self.is_strict() {
+            self.journal.sharing.contests()
+        } else if self.actor.base().owner().is_some() {
+            self.journal.sharing.general_contests()
+        } else {
+            0
+        };
         contests.wrapping_add(self.journal.restore_detector.restores())
     }
 
     /// Returns `true` if another activation may have taken this one's place.
     pub(super) fn has_ended(&self) -> bool {
         self.actor.is_stopped() || self.actor.base().is_superseded()
+    }
+
+    /// Must precede the raising of a grain's epoch, which is what makes another node's state stale.
+    pub(super) async fn until_free_to_take(&self) -> Result<(), StoreError> {
+        match self.actor.base().owner().filter(|_| !self.is_strict()) {
+            Some(owner) => {
+                let sharing = &self.journal.sharing;
+                sharing.until_free_to_take(|| owner.must_delay_load()).await
+            }
+            None => Ok(()),
+        }
     }
 
     /// Raises the entity's epoch and reads its row, if it has one.

@@ -1,6 +1,7 @@
 //! Passes the inputs of the actor's cell to the state machine, and runs user code between them.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -10,9 +11,8 @@ use super::calls::failures::not_handled;
 use super::calls::is_known;
 use super::calls::stored::{stash_stored, warn_of_unstored_work};
 use super::driver::in_system;
-use super::driver::load::{rebuild, recover};
+use super::driver::load::recover;
 use super::driver::lookup::start_lookup;
-use super::fields::undo::{Discard, is_unchanged};
 use super::proto::Encoded;
 use super::transaction::Part;
 use super::{Entity, calls};
@@ -20,8 +20,8 @@ use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::meter::Measure;
 use crate::actor::step::output::{HeldReply, OpenReply, Output};
 use crate::actor::step::{
-    Access, Decision, Fact, Gate, OutputGate, Recovered, Status, StepInfo, StepNumber, Transient,
-    Undoable, Undone, Until, Visit,
+    Access, Decision, Fact, Gate, OutputGate, Recovered, Status, StepInfo, StepNumber, Undoable,
+    Undone, Until, Visit,
 };
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
@@ -33,12 +33,6 @@ impl Gate for Entity {
         self: Arc<Self>,
         fields: &mut dyn StoredState,
     ) -> BoxFuture<'_, Result<(), StoreError>> {
-        if self.core().is_undoing() {
-            return Box::pin(async move {
-                let rebuilt = rebuild(&self, fields).await;
-                rebuilt.map_err(|error| self.named(&error).unwritten())
-            });
-        }
         Box::pin(async move {
             let start = time::now();
             let loaded = recover(&self, fields).await;
@@ -59,6 +53,7 @@ impl Gate for Entity {
 
     fn poll_ready(&self) -> Status {
         let contests = self.contests();
+        self.polled_contests.store(contests, Ordering::Relaxed);
         if self.state.lock().is_ready(contests) {
             return Status::Ready;
         }
@@ -70,17 +65,31 @@ impl Gate for Entity {
         }
     }
 
+    fn outage(&self) -> Option<StoreError> {
+        self.patience.outage().map(|error| self.named(&error))
+    }
+
+    fn must_verify_message(&self) -> bool {
+        let sharing = &self.journal.sharing;
+        let is_in_doubt = if self.is_strict() {
+            sharing.may_be_shared(&self.id.kind)
+        } else {
+            self.actor.base().owner().is_some() && !sharing.is_assured()
+        };
+        // The doubt may have ended, with a contest, since the cell asked for the status. So this comes second.
+        is_in_doubt || self.contests() != self.polled_contests.load(Ordering::Relaxed)
+    }
+
+    fn verify(&self) {
+        self.core().verify_after(self.contests());
+    }
+
     fn poll(&self, until: Until<'_>) -> bool {
         match until {
             Until::Unlocked => self.core().poll_unlocked(),
             Until::Flushed => self.core().poll_flushed(),
             Until::Known(call) => is_known(self, call),
-            Until::Verified if must_verify_message(self) => {
-                self.core().verify_after(self.contests());
-                false
-            }
-            Until::Verified => true,
-            Until::Chained(call) => !must_verify_message(self) && calls::poll_chain(self, call),
+            Until::Chained(call) => !self.must_verify_message() && calls::poll_chain(self, call),
         }
     }
 
@@ -127,6 +136,11 @@ impl Gate for Entity {
         let may_write = self.options.has_events || access != Access::Read;
         let may_claim = is_handler && may_write && self.options.has_unique_index();
         let beginning = self.core().begin_step(access, may_claim);
+        // The store decides a transaction by its writes, and a step without a handler exists only to save the state.
+        let is_transaction = matches!(beginning.undoable, Some(Undoable::Transaction(_)));
+        if access == Access::Write && (is_transaction || !is_handler) {
+            self.codec().forget_stored_state();
+        }
         let baseline = self.codec().baseline(fields, access, &beginning);
         if !baseline.is_empty() {
             self.core().set_baseline(baseline);
@@ -147,7 +161,13 @@ impl Gate for Entity {
         let draft = self.core().close_step(access, self.options);
         let encoded = draft.and_then(|draft| match draft {
             Some(draft) => self.codec().encode(fields, draft),
-            None => Ok(Encoded::default()),
+            None => {
+                // Only a write shows such an actor that the error was not decided on a stale state.
+                if access == Access::Write && self.actor.base().owner().is_none() {
+                    self.core().force_write();
+                }
+                Ok(Encoded::default())
+            }
         });
         let encoded = encoded.map_err(|error| self.named(&error))?;
         let mut core = self.core();
@@ -169,35 +189,12 @@ impl Gate for Entity {
         core.roll_back(failure, instead);
     }
 
-    fn undo(&self, fields: &mut dyn StoredState, transient: Transient) -> Undone {
-        let mut core = self.core();
-        let undo = core.begin_undo();
-        if transient != Transient::Keep
-            && let Some(undo) = undo
-            && let Some(needed) = self.codec().needs_new_instance(undo)
-        {
-            if undo.discard == Discard::None {
-                return needed;
-            }
-            // Most errors come before any change, and must not cost a kind without an abort hook its
-            // children and transient fields.
-            let saved = undo.fields_if_nothing_else_changed();
-            drop(core);
-            if transient == Transient::RebuildIfUndone
-                && saved.is_some_and(|saved| is_unchanged(fields, &saved))
-            {
-                self.core().finish_undo(Undone::Unchanged);
-                return Undone::Unchanged;
-            }
-            report_rebuild(self);
-            return needed;
-        }
-        let undo = core.take_undo();
-        drop(core);
+    fn undo(&self, fields: &mut dyn StoredState) -> Undone {
+        let undo = self.core().begin_undo();
         let Ok(undone) = self.codec().restore(fields, undo) else {
             return Undone::NeedsReload;
         };
-        self.core().finish_undo(undone);
+        self.core().finish_undo();
         undone
     }
 }
@@ -210,6 +207,7 @@ impl OutputGate for Entity {
     fn note(&self, fact: Fact) {
         match fact {
             Fact::ChangedCell => self.core().force_write(),
+            Fact::HasMemory => self.patience.note_memory(),
             Fact::HandlerMayFail => {
                 self.core().allow_discard();
             }
@@ -267,24 +265,4 @@ impl OutputGate for Entity {
     fn is_released(&self, step: StepNumber) -> bool {
         self.core().is_released(step)
     }
-}
-
-/// Warns once for each kind that undoing a handler's `Err` takes a new instance of the actor.
-fn report_rebuild(entity: &Entity) {
-    let kind = entity.actor.type_name();
-    if entity.system.is_first_warning("rebuild after error", kind) {
-        tracing::warn!(
-            kind,
-            "a handler made changes and returned `Err`, so its actor is rebuilt to undo them, which stops \
-             its children; validate first, or add an `#[on(abort)]` hook that repairs the transient fields"
-        );
-    }
-}
-
-/// Returns `true` if a message may only run after a check of the store that follows its arrival.
-fn must_verify_message(entity: &Entity) -> bool {
-    // The sharing may have ended since the cell asked for the status.
-    entity.is_strict()
-        && (entity.journal.sharing.may_be_shared(&entity.id.kind)
-            || entity.core().is_contested(entity.contests()))
 }

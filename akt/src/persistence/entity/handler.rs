@@ -33,6 +33,8 @@ impl Entity {
 
     pub(in crate::persistence) fn cancel_earlier_reminders(&self) {
         self.core().cancel_earlier_reminders();
+        #[cfg(feature = "cluster")]
+        self.announce_kept(false);
     }
 
     /// Precedes a durable send to a handler that is not idempotent.

@@ -31,9 +31,8 @@
 //! - A transaction whose outcome is unknown (`find_outcome`). It continues only if the row holds its
 //!   own write, identified by a random ID, and nothing else has loaded or written it since.
 //!
-//! A step that writes nothing does not reach the store, so a stale activation can still serve reads.
-//! It checks the store when the node learns of a possible second owner, which is a *contest*.
-//! A strict one checks for each message while [another cluster](super::journal::sharing) may host it.
+//! A step that writes nothing does not reach the store. So unless the node can
+//! [rule out a second owner](super::journal::sharing), a grain checks its epoch before it handles a message.
 
 mod admission;
 mod calls;
@@ -44,17 +43,21 @@ mod gate;
 mod handler;
 mod lock;
 mod proto;
+#[cfg(feature = "cluster")]
+mod residence;
 #[cfg(feature = "saga")]
 mod saga_host;
 pub(crate) mod transaction;
 
 use std::any::Any;
 use std::ops::Deref;
+use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 
+use self::driver::outage::Patience;
 #[cfg(feature = "saga")]
 pub(crate) use self::driver::shared_commit::AwaitedResponse;
 use self::env::Env;
@@ -74,6 +77,11 @@ pub(crate) struct Entity {
     /// The stored fields as the actor was created, for an entity that has no stored state.
     initial: OnceLock<Arc<Bytes>>,
     carried: Mutex<Carried>,
+    patience: Patience,
+    /// The count of contests when the cell last asked whether a step may run.
+    polled_contests: AtomicU32,
+    #[cfg(feature = "cluster")]
+    kept: residence::KeptState,
     /// No user code runs under this lock.
     state: Mutex<Form>,
     this: Weak<Self>,
@@ -99,9 +107,13 @@ impl Entity {
             previous.and_then(|gate| (gate as Arc<dyn Any + Send + Sync>).downcast().ok());
         let initial = previous.as_ref().map(|entity| entity.initial.clone());
         Ok(Arc::new_cyclic(|this| Self {
+            patience: Patience::of(&env),
             env,
             initial: initial.unwrap_or_default(),
             carried: Mutex::default(),
+            polled_contests: AtomicU32::new(0),
+            #[cfg(feature = "cluster")]
+            kept: residence::KeptState::default(),
             state: Mutex::new(Form::after(previous)),
             this: Weak::clone(this),
         }))
@@ -132,7 +144,6 @@ impl Entity {
             gate: self.to_arc(),
             step,
             undone: UndoFlag::default(),
-            tells: None,
         }
     }
 }

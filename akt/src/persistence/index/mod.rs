@@ -155,8 +155,11 @@ impl DurableOptions {
         self.field_indexes.iter().chain(self.computed_indexes)
     }
 
-    pub(super) fn has_unique_index(&self) -> bool {
-        self.indexes().any(|index| index.is_unique)
+    pub(super) const fn has_unique_index(&self) -> bool {
+        const fn any(indexes: &[IndexSpec]) -> bool {
+            matches!(indexes, [first, rest @ ..] if first.is_unique || any(rest))
+        }
+        any(self.field_indexes) || any(self.computed_indexes)
     }
 
     pub(super) fn has_indexes(&self) -> bool {

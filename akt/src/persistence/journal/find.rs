@@ -4,6 +4,8 @@ use bytes::Bytes;
 
 use super::Journal;
 use crate::persistence::StoreError;
+#[cfg(feature = "cluster")]
+use crate::persistence::records::residence::Residence;
 use crate::persistence::records::task::StoredTask;
 use crate::persistence::store::{EntityId, Record, RecordId};
 
@@ -43,6 +45,36 @@ impl Journal {
         };
         let ids = names.iter().map(id).collect();
         self.connect().await?.find(entity.clone(), ids).await
+    }
+
+    /// Returns the residence records that these grains have, with their keys.
+    #[cfg(feature = "cluster")]
+    pub(crate) async fn find_residences(
+        &self,
+        kind: &str,
+        keys: impl Iterator<Item = &Bytes>,
+    ) -> Result<std::collections::BTreeSet<(Bytes, Residence)>, StoreError> {
+        let mut ids = Vec::new();
+        for key in keys {
+            ids.extend(Residence::ALL.map(|residence| RecordId {
+                entity: EntityId::new(kind, key.clone()),
+                name: residence.name(),
+            }));
+        }
+        let found = match ids.first() {
+            Some(first) => {
+                self.connect()
+                    .await?
+                    .find(first.entity.clone(), ids)
+                    .await?
+            }
+            None => Vec::new(),
+        };
+        // The records of an erased grain are empty.
+        let found = found.into_iter().filter(|record| !record.data.is_empty());
+        Ok(found
+            .filter_map(|record| Some((record.entity.key, Residence::of_name(&record.name)?)))
+            .collect())
     }
 }
 

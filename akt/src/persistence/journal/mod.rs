@@ -7,7 +7,7 @@ pub(super) mod find;
 pub(crate) mod poll_timer;
 pub(crate) mod polling;
 pub(crate) mod restore;
-pub(super) mod sharing;
+pub(crate) mod sharing;
 pub(crate) mod startup;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -161,6 +161,10 @@ pub(crate) trait DurableGrains: Send + Sync {
 
     /// Stops keeping `entity` alive, because its start hook could store it again after a deletion.
     fn end_keep_alive<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Result<(), StoreError>>;
+
+    /// Follows a step that may have set or removed the record of a grain that is kept alive.
+    #[cfg(feature = "cluster")]
+    fn kept_changed(&self, entity: &EntityId, is_kept: bool);
 
     /// Makes an activation's `write` also erase dropped fields, from the state and from the page of
     /// entries that starts at `from`. The node that has asked for this checks the result.

@@ -1,42 +1,77 @@
-//! Keeps strict grains linearizable if another cluster hosts them on the same store.
+//! Decides whether a durable grain may answer from memory, or must first check the store.
 //!
-//! A lease excludes only the members of one cluster. So each node lists itself in the store, and
-//! reads the list periodically (`grain::durable::hosts`).
+//! Each node lists itself in the store, and reads the list periodically (`grain::durable::hosts`). A grain trusts its
+//! state only if a read of the list began less than [`VALIDITY`] ago, and no listed node can have taken it over:
 //!
-//! 1. A strict grain trusts its state only if a read of the list began less than [`VALIDITY`] ago
-//!    and showed no other cluster with its kind. Otherwise, it checks the store for each message.
-//! 2. A node that finds another cluster when it lists itself waits longer than that before a strict
-//!    grain writes. By then, the other cluster checks each message.
-//! 3. When the checks end, each strict grain checks once more.
+//! - A strict grain has a lease, which excludes the members of its own cluster. So no other cluster may be listed.
+//! - Any other grain needs a *promise* from each listed host of this node's kinds.
 //!
-//! A node that knows of no other cluster and cannot read the list assumes that it is unchanged.
-//! Otherwise, an outage of the store would fail the strict reads of a correctly configured cluster.
+//! Otherwise, it checks the store for each message. If another node may have used the time without such evidence, which
+//! is a *contest*, each grain checks once more afterward.
 //!
-//! Other grains do not wait for any of this. They can be told to [check once](Sharing::contest_all)
-//! after each read of the list, which limits how long they serve a stale state.
+//! A node that lists itself beside one that it is not in contact with waits longer than `VALIDITY` before it takes
+//! over a grain. By then, the other node checks each message.
+//!
+//! A node that cannot read the list assumes that it is unchanged. Otherwise, an outage of the store would fail the
+//! reads of a correctly configured cluster.
 
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::RwLock;
+use tokio::sync::Notify;
 
 use crate::base::limits::STORE_TIMEOUT;
 use crate::base::time::{self, Instant};
 use crate::persistence::StoreError;
 use crate::persistence::store::unavailable;
 
-const VALIDITY: Duration = Duration::from_millis(2500);
+pub(crate) const VALIDITY: Duration = Duration::from_millis(2500);
 
 /// [`VALIDITY`], plus a margin for clock drift.
-const WRITE_DELAY: Duration = Duration::from_secs(3);
+const WRITE_DELAY: Duration = Duration::from_millis(2600);
+
+/// How old the last read may be for a node without promises to load a grain. After longer, the others may have removed
+/// its record.
+const LISTING_VALIDITY: Duration = Duration::from_secs(15);
 
 const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-#[derive(Default)]
 pub(crate) struct Sharing {
     state: RwLock<State>,
+    promises: RwLock<Promises>,
+    origin: Instant,
+    /// The earlier of the ends of the list's validity and of the promises, in nanoseconds after `origin`.
+    assured_until: AtomicU64,
     contests: AtomicU32,
     general_contests: AtomicU32,
+    contested: Notify,
+    /// Counts the reads of the list that have failed.
+    failures: AtomicU32,
+}
+
+/// What this node has from the other hosts of its kinds.
+#[derive(Default, Clone, Copy)]
+pub(crate) struct Promises {
+    /// When the first promise ends. `None` if none is needed.
+    pub(crate) until: Option<Instant>,
+    /// One of them takes no part in this node's handoffs.
+    pub(crate) has_stranger: bool,
+}
+
+impl Default for Sharing {
+    fn default() -> Self {
+        Self {
+            state: RwLock::default(),
+            promises: RwLock::default(),
+            origin: time::now(),
+            assured_until: AtomicU64::new(u64::MAX),
+            contests: AtomicU32::new(0),
+            general_contests: AtomicU32::new(0),
+            contested: Notify::new(),
+            failures: AtomicU32::new(0),
+        }
+    }
 }
 
 #[derive(Default)]
@@ -53,57 +88,120 @@ struct Listed {
     read: Instant,
     valid_until: Instant,
     writable_from: Instant,
+    /// When this node's record was first found, plus [`WRITE_DELAY`].
+    known_from: Instant,
+    /// A read was overdue when the validity had already ended.
+    was_overdue: bool,
     /// The kinds that another cluster may be hosting.
     shared: Vec<&'static str>,
 }
 
 impl Sharing {
     pub(crate) fn set_unlisted(&self) {
-        *self.state.write() = State::Unlisted;
+        self.change(|state| *state = State::Unlisted);
+    }
+
+    fn change(&self, change: impl FnOnce(&mut State)) {
+        let mut state = self.state.write();
+        change(&mut state);
+        let until = match &*state {
+            State::Off => None,
+            State::Unlisted => Some(self.origin),
+            State::Listed(listed) => {
+                let promised = self.promises.read().until;
+                Some(
+                    listed
+                        .valid_until
+                        .min(promised.unwrap_or(listed.valid_until)),
+                )
+            }
+        };
+        let until = until.map_or(u64::MAX, |until| self.nanos(until));
+        self.assured_until.store(until, Ordering::Release);
+    }
+
+    fn nanos(&self, time: Instant) -> u64 {
+        let elapsed = time.saturating_duration_since(self.origin);
+        u64::try_from(elapsed.as_nanos()).unwrap_or(u64::MAX)
+    }
+
+    /// Must precede the read of the list that has shown a new host, and follow any contest.
+    pub(crate) fn set_promises(&self, promises: Promises) {
+        self.change(|_| *self.promises.write() = promises);
+    }
+
+    /// Returns `true` if no other node can have taken over a grain that is not strict since the last contest.
+    #[inline]
+    pub(crate) fn is_assured(&self) -> bool {
+        self.nanos(time::now()) < self.assured_until.load(Ordering::Acquire)
     }
 
     /// Records a read of the list that `began` then, and that included this node.
     pub(crate) fn set_listed(&self, began: Instant, shared: Vec<&'static str>) {
+        self.change(|state| *state = State::Listed(self.next_listed(state, began, shared)));
+    }
+
+    fn next_listed(&self, state: &State, began: Instant, shared: Vec<&'static str>) -> Listed {
         let now = time::now();
-        let mut state = self.state.write();
-        let writable_from = match &*state {
+        let last = match state {
+            State::Listed(last) => Some(last),
+            State::Off | State::Unlisted => None,
+        };
+        let writable_from = match last {
             // A node that starts together with this one may be listed before it is a member.
             _ if shared.is_empty() => now,
-            State::Listed(last) => last.writable_from,
-            _ => now + WRITE_DELAY,
+            Some(last) => last.writable_from,
+            None => now + WRITE_DELAY,
         };
         // Between two reads that are far apart, another cluster may have come, written and left.
-        let is_unchanged = matches!(
-            &*state,
-            State::Listed(last) if last.shared == shared && now < last.read + VALIDITY
-        );
-        if !is_unchanged {
+        let is_recent = last.is_some_and(|last| now < last.read + VALIDITY);
+        if !is_recent {
+            self.contest_all();
+        }
+        if !is_recent || last.is_some_and(|last| last.shared != shared) {
             self.contests.fetch_add(1, Ordering::AcqRel);
         }
-        *state = State::Listed(Listed {
+        Listed {
             read: began,
             valid_until: began + VALIDITY,
             writable_from,
+            known_from: last.map_or(now + WRITE_DELAY, |last| last.known_from),
+            was_overdue: false,
             shared,
-        });
+        }
     }
 
     /// Counts the last read as one that began at `time`, because the store reports any change before then.
     pub(crate) fn assume_read_at(&self, time: Instant) {
-        if let State::Listed(listed) = &mut *self.state.write() {
-            debug_assert!(listed.shared.is_empty(), "no other cluster is listed");
-            listed.read = time;
-            listed.valid_until = time + VALIDITY;
-        }
+        self.change(|state| {
+            if let State::Listed(listed) = state {
+                debug_assert!(listed.shared.is_empty(), "no other cluster is listed");
+                listed.read = time;
+                listed.valid_until = time + VALIDITY;
+            }
+        });
+    }
+
+    pub(crate) fn note_failed_read(&self) {
+        self.failures.fetch_add(1, Ordering::Relaxed);
+        self.note_unreadable();
     }
 
     /// Records that a read of the list has failed or is overdue.
     pub(crate) fn note_unreadable(&self) {
-        if let State::Listed(listed) = &mut *self.state.write()
-            && listed.shared.is_empty()
-        {
-            listed.valid_until = time::now() + VALIDITY;
-        }
+        let now = time::now();
+        self.change(|state| {
+            if let State::Listed(listed) = state
+                && listed.shared.is_empty()
+            {
+                // The first such report after a pause of this process says nothing about the store.
+                let is_outage = now < listed.valid_until || listed.was_overdue;
+                listed.was_overdue = !is_outage;
+                if is_outage {
+                    listed.valid_until = now + VALIDITY;
+                }
+            }
+        });
     }
 
     /// Counts the occasions on which each strict grain must check the store once.
@@ -111,13 +209,19 @@ impl Sharing {
         self.contests.load(Ordering::Acquire)
     }
 
-    /// Makes each active grain check the store before its next message.
+    /// Makes each active grain that is not strict check the store before its next message.
     pub(crate) fn contest_all(&self) {
         self.general_contests.fetch_add(1, Ordering::AcqRel);
+        self.contested.notify_one();
     }
 
-    /// Counts the occasions on which each grain must check the store once, strict or not.
-    pub(in crate::persistence) fn general_contests(&self) -> u32 {
+    /// Waits for the next such contest. Only one task may call this.
+    #[cfg(feature = "cluster")]
+    pub(crate) async fn next_contest(&self) {
+        self.contested.notified().await;
+    }
+
+    pub(crate) fn general_contests(&self) -> u32 {
         self.general_contests.load(Ordering::Acquire)
     }
 
@@ -141,6 +245,43 @@ impl Sharing {
                 (listed.writable_from..listed.valid_until).contains(&time::now())
             }
         }
+    }
+
+    /// Returns `true` if each node that could run one of this node's grains asks for its promise.
+    fn is_known(&self) -> bool {
+        let now = time::now();
+        let state = self.state.read();
+        let Promises {
+            until,
+            has_stranger,
+        } = *self.promises.read();
+        match &*state {
+            State::Off => true,
+            State::Unlisted => false,
+            State::Listed(listed) => {
+                let is_promised = until.is_none_or(|until| now < until);
+                (!has_stranger || now >= listed.known_from)
+                    && (is_promised || now < listed.read + LISTING_VALIDITY)
+            }
+        }
+    }
+
+    /// Waits until no other node would miss that this one raises a grain's epoch.
+    pub(in crate::persistence) async fn until_free_to_take(
+        &self,
+        is_promised_to_peer: impl Fn() -> bool,
+    ) -> Result<(), StoreError> {
+        let failures = self.failures.load(Ordering::Relaxed);
+        let deadline = time::now() + STORE_TIMEOUT;
+        while is_promised_to_peer() || !self.is_known() {
+            if self.failures.load(Ordering::Relaxed) != failures || time::now() >= deadline {
+                return Err(unavailable(
+                    "this node cannot update the store's list of hosts",
+                ));
+            }
+            time::sleep(WRITE_POLL_INTERVAL).await;
+        }
+        Ok(())
     }
 
     pub(in crate::persistence) async fn until_writable(&self) -> Result<(), StoreError> {

@@ -183,15 +183,23 @@ fn write_state(
     omitted: Option<&BTreeSet<String>>,
 ) -> Result<Bytes, StoreError> {
     write("state", DURABLE_STATE_BYTES, purpose, &mut |out| {
-        let mut writer = NamedWriter::new(out, None);
-        if let Some(names) = omitted {
-            writer.omit(names);
-        }
-        writer.open_envelope();
-        state.save(&mut writer);
-        writer.finish()?;
-        out.finish(0)
+        save_state(state, out, omitted)
     })
+}
+
+fn save_state(
+    state: &dyn StoredState,
+    out: &mut AlignedBuffer,
+    omitted: Option<&BTreeSet<String>>,
+) -> Result<(), EncodeError> {
+    let mut writer = NamedWriter::new(out, None);
+    if let Some(names) = omitted {
+        writer.omit(names);
+    }
+    writer.open_envelope();
+    state.save(&mut writer);
+    writer.finish()?;
+    out.finish(0)
 }
 
 /// Encodes a state that stays in memory. To store one, use [`encode_changed_state`].
@@ -211,8 +219,8 @@ pub(crate) fn removed_history(kind: &str) -> crate::persistence::store::RecordId
 /// A copy of a state that stays in memory.
 pub(in crate::persistence) struct StateCopy {
     pub(in crate::persistence) encoded: Bytes,
-    /// A codec may leave out parts of its value, such as a cache.
-    pub(in crate::persistence) has_coded_value: bool,
+    /// A codec has left out a field, such as a cache.
+    pub(in crate::persistence) has_skipped_data: bool,
 }
 
 /// The note of a copy whose state the store would refuse. It makes the copy differ from that of every state
@@ -220,7 +228,7 @@ pub(in crate::persistence) struct StateCopy {
 const UNSTORABLE: &str = "akt.unstorable";
 
 pub(in crate::persistence) fn copy_state(state: &dyn StoredState) -> Result<StateCopy, StoreError> {
-    let mut has_coded_value = false;
+    let mut has_skipped_data = false;
     let mut refusals = String::new();
     let mut encoded = write(
         "state",
@@ -230,7 +238,7 @@ pub(in crate::persistence) fn copy_state(state: &dyn StoredState) -> Result<Stat
             let mut writer = NamedWriter::new(out, None);
             writer.open_envelope();
             state.save(&mut writer);
-            has_coded_value = writer.has_coded_value;
+            has_skipped_data = writer.has_skipped_data;
             refusals = std::mem::take(&mut writer.refusals);
             writer.finish()?;
             out.finish(0)
@@ -244,7 +252,7 @@ pub(in crate::persistence) fn copy_state(state: &dyn StoredState) -> Result<Stat
     }
     Ok(StateCopy {
         encoded,
-        has_coded_value,
+        has_skipped_data,
     })
 }
 
@@ -260,6 +268,16 @@ pub(in crate::persistence) fn encode_changed_state(
         Err(_) if before.is_some() && encode_state(state).ok().as_ref() == before => Ok(None),
         Err(error) => Err(error),
     }
+}
+
+/// Encodes a state for the store, such that equal maps and sets have equal bytes. Fails if it would not read back.
+pub(in crate::persistence) fn encode_sorted_state(
+    state: &dyn StoredState,
+) -> Result<Bytes, StoreError> {
+    write("state", DURABLE_STATE_BYTES, Purpose::Storage, &mut |out| {
+        out.sorts_maps = true;
+        save_state(state, out, None)
+    })
 }
 
 /// Returns `true` if two stored values have the same bytes, apart from the marks of their set fields.

@@ -32,6 +32,8 @@ const TASK_REPORT: u8 = 8;
 const WAKE: u8 = 9;
 const SAVE: u8 = 10;
 const ERASE_DROPPED: u8 = 11;
+const KEEP_ALIVE: u8 = 12;
+const END_KEEP_ALIVE: u8 = 13;
 
 /// Why a peer's bytes are no kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -83,6 +85,8 @@ pub(super) fn encode(kind: &CallKind, out: &mut AlignedBuffer) {
         CallKind::Wake { now } => put(WAKE, &[*now], &[]),
         CallKind::Save => put(SAVE, &[], &[]),
         CallKind::EraseDropped => put(ERASE_DROPPED, &[], &[]),
+        CallKind::KeepAlive(true) => put(KEEP_ALIVE, &[], &[]),
+        CallKind::KeepAlive(false) => put(END_KEEP_ALIVE, &[], &[]),
     }
 }
 
@@ -118,6 +122,8 @@ pub(in crate::remote) fn decode(
         },
         SAVE => CallKind::Save,
         ERASE_DROPPED => CallKind::EraseDropped,
+        KEEP_ALIVE => CallKind::KeepAlive(true),
+        END_KEEP_ALIVE => CallKind::KeepAlive(false),
         tag => return Err(MalformedKind::Tag(tag)),
     };
 
@@ -177,6 +183,8 @@ pub(in crate::remote) mod tests {
             CallKind::Wake { now: 3 },
             CallKind::Save,
             CallKind::EraseDropped,
+            CallKind::KeepAlive(true),
+            CallKind::KeepAlive(false),
         ]
     }
 

@@ -10,7 +10,6 @@ use crate::base::time::{Instant, WallClock};
 struct WallCalendar {
     course: Course,
     wall: Arc<WallClock>,
-    description: String,
 }
 
 impl Scheduler {
@@ -19,15 +18,10 @@ impl Scheduler {
         &self,
         plan: Plan,
         catch_up: MissedTickPolicy,
-        description: String,
     ) -> Option<Box<dyn Calendar>> {
         let wall = Arc::clone(&self.core.schedules.wall);
         let course = Course::begin(plan, catch_up, None, Moment::read(&wall))?;
-        Some(Box::new(WallCalendar {
-            course,
-            wall,
-            description,
-        }))
+        Some(Box::new(WallCalendar { course, wall }))
     }
 }
 
@@ -42,9 +36,5 @@ impl Calendar for WallCalendar {
             times: turn.times,
             next: turn.next,
         }
-    }
-
-    fn description(&self) -> &str {
-        &self.description
     }
 }

@@ -218,6 +218,13 @@ impl<M> Backlog<M> {
         self.ready.messages_mut()
     }
 
+    /// Precedes a check of the store, which then serves all ready messages.
+    pub(super) fn mark_ready_as_verified(&mut self) {
+        self.ready
+            .origins_mut()
+            .for_each(|origin| origin.is_verified = true);
+    }
+
     /// Returns the IDs of the messages that wait for `reason`.
     pub(super) fn ids(&self, reason: Reason) -> impl Iterator<Item = u64> {
         self.queue(reason).positions().filter_map(Position::id)

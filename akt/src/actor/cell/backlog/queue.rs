@@ -33,6 +33,10 @@ impl<M> Queue<M> {
         self.0.iter_mut().map(|entry| &mut entry.message)
     }
 
+    pub(super) fn origins_mut(&mut self) -> impl Iterator<Item = &mut super::Origin> {
+        self.0.iter_mut().map(|entry| &mut entry.origin)
+    }
+
     /// Inserts a message, usually at the back.
     pub(super) fn push(&mut self, kept: Deferred<M>) {
         let position = kept.origin.position;

@@ -119,23 +119,9 @@ impl Turn<'_> {
         // Children would stop too, and the messages in their mailboxes would be lost.
         (scope != EvictionScope::Idle && self.base().child_count() > 0)
             || self.idle().is_some_and(|idle| idle.paused)
-            || (scope == EvictionScope::Lossless && self.has_runtime_state())
-    }
-
-    /// Returns `true` if the runtime keeps something that the next activation would not have.
-    fn has_runtime_state(&mut self) -> bool {
-        // An event subscription watches its subscriber, so it counts as a watcher.
-        self.extras_if_any()
-            .is_some_and(|extras| extras.watchers.has_waiting())
-            || self.engine().state != 0
-            || self.has_live_setup()
-            || self.idle().is_some_and(|idle| idle.has_schedule)
             || self
                 .work_if_any()
-                .is_some_and(|work| !work.timers.is_empty() || !work.states.is_empty())
-            || self
-                .claim
-                .parts()
-                .is_some_and(|parts| parts.untyped().1.is_watching())
+                .is_some_and(|work| work.timers.any_one_shot().is_some())
+            || (scope == EvictionScope::Lossless && self.has_runtime_state())
     }
 }

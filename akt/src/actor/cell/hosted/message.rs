@@ -11,6 +11,8 @@ pub(crate) enum HostedMessage {
     Evict(Arc<EvictionRequest>),
     /// The grain had subscribers before this activation.
     Subscribed,
+    /// Timers have moved here with the grain.
+    AdoptTimers,
     /// Drain a moving grain once its pipes have ended.
     Depart,
     /// Stop waiting for those pipes.
@@ -27,6 +29,9 @@ impl Turn<'_> {
                 self.attach_subscribers();
                 self.note_change();
             }
+            // Any other activation adopts them after its start hooks.
+            HostedMessage::AdoptTimers if !self.vtable().has_startup => self.adopt_timers(),
+            HostedMessage::AdoptTimers => {}
             HostedMessage::Depart => self.depart(),
             HostedMessage::InterruptPipes => self.begin_interruption(),
             HostedMessage::NameHandler(request) => self.name_handler(&request),

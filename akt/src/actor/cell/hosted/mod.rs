@@ -9,6 +9,8 @@ pub(super) mod departure;
 pub(super) mod eviction;
 #[cfg(feature = "cluster")]
 mod message;
+#[cfg(feature = "cluster")]
+pub(crate) mod moving_timers;
 mod points;
 pub(super) mod steps;
 #[cfg(feature = "cluster")]

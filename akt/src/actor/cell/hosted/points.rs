@@ -40,17 +40,6 @@ impl Turn<'_> {
         Next::Message
     }
 
-    #[inline]
-    pub(in crate::actor::cell) fn around_deferred(
-        &mut self,
-        kept: Deferred,
-        deliver: impl FnOnce(&mut Self, Deferred),
-    ) {
-        self.enter_work(kept.origin.position.id());
-        deliver(self, kept);
-        self.leave_work();
-    }
-
     /// Returns `true` if it has deferred or refused the message.
     #[inline]
     pub(in crate::actor::cell) fn intercept(
@@ -62,6 +51,7 @@ impl Turn<'_> {
             #[cfg(feature = "cluster")]
             self.note_sender(message, origin);
             return self.leave_to_successor(message, origin)
+                || self.refuse_during_outage(message, origin)
                 || self.defer_for_verification(message, origin)
                 || self.withhold(message, origin)
                 || self.defer_for_gate(message, origin);
@@ -177,12 +167,6 @@ impl Turn<'_> {
 
 /// Around callbacks, hooks and parked futures.
 impl Turn<'_> {
-    /// Precedes the callback of the request or pipe `id`.
-    #[inline]
-    pub(in crate::actor::cell) fn before_answer(&mut self, id: u64) {
-        self.enter_work(Some(id));
-    }
-
     #[inline]
     pub(in crate::actor::cell) fn around_callback(&mut self, run: impl FnOnce(&mut Self)) {
         let step = self
@@ -295,6 +279,13 @@ impl Turn<'_> {
         self.recovered(outcome);
     }
 
+    /// Follows the last start hook.
+    #[inline]
+    pub(in crate::actor::cell) fn after_start(&mut self) {
+        #[cfg(feature = "cluster")]
+        self.adopt_timers();
+    }
+
     /// Returns `true` if the work of `phase` must wait until the store wakes the actor.
     #[inline]
     pub(in crate::actor::cell) fn phase_awaits_store(&mut self, phase: Phase) -> bool {
@@ -305,24 +296,6 @@ impl Turn<'_> {
                 Phase::Ended => self.awaits_flush(),
                 _ => false,
             };
-        }
-        false
-    }
-
-    /// Returns `true` if it has replaced the instance after an abort, which is no restart.
-    #[inline]
-    pub(in crate::actor::cell) fn intercept_rebuild(&mut self) -> bool {
-        if self.rebuild_transient_fields() {
-            return true;
-        }
-        false
-    }
-
-    /// After a start hook, returns `true` if it ran for such a replacement.
-    #[inline]
-    pub(in crate::actor::cell) fn is_undoing_a_step(&mut self) -> bool {
-        if self.has_savepoint() {
-            return true;
         }
         false
     }
@@ -360,6 +333,13 @@ impl Turn<'_> {
                 self.lifecycle().mark_not_started();
             }
         }
+    }
+
+    /// Precedes the end of the timers of an actor that has stopped in an orderly way.
+    #[inline]
+    pub(in crate::actor::cell) fn before_timers_end(&mut self) {
+        #[cfg(feature = "cluster")]
+        self.pass_on_timers();
     }
 }
 

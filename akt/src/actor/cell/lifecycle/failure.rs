@@ -402,9 +402,6 @@ impl Turn<'_> {
             return Some(Exit::Again);
         }
         self.retire_setup();
-        if self.intercept_rebuild() {
-            return None;
-        }
         // A durable actor without a factory reloads its stored fields in place.
         let keeps_state = self.vtable().is_durable() && !self.has_factory();
         self.clear_work();

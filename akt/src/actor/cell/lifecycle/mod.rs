@@ -139,6 +139,7 @@ impl Turn<'_> {
                     self.mark_started();
                     if phase == Phase::Running {
                         self.complete_setup();
+                        self.after_start();
                     }
                     if self.claim.ctx().stops_at_once() {
                         // Otherwise the handoff would reactivate the actor for its backlog forever.
@@ -165,6 +166,7 @@ impl Turn<'_> {
             Ok(()) => {
                 self.lifecycle().enter(Phase::Running);
                 self.complete_setup();
+                self.after_start();
                 self.free_unused_extras();
             }
             Err(error) => self.failed(Failure::Start(error.shared()).into()),
@@ -205,9 +207,6 @@ impl Turn<'_> {
 
     /// Publishes the `Restarted` event.
     pub(super) fn publish_restart(&mut self) {
-        if self.is_undoing_a_step() {
-            return;
-        }
         let count = self.base().restarts();
         if count > 0 {
             self.base()

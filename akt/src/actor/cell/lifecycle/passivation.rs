@@ -233,10 +233,10 @@ impl Turn<'_> {
             return;
         };
         let base = self.base();
-        let is_passivated = reason == StopReason::Passivated
-            || base.owner().is_some_and(|owner| owner.is_passivating());
         let kind = (base.vtable().name)().text;
-        if is_passivated && base.services().is_first_warning("canceled timer", kind) {
+        if reason == StopReason::Passivated
+            && base.services().is_first_warning("canceled timer", kind)
+        {
             // Termination must complete even if the subscriber panics.
             contain(|| log::canceled_timer(&base.log_path(), &key));
         }

@@ -63,6 +63,9 @@ impl Turn<'_> {
                 inherits = handoff.ends(reason);
             });
         }
+        if reason == StopReason::Stopped {
+            self.before_timers_end();
+        }
         self.cancel_wakeup();
         self.cancel_idle_timer();
         self.note_canceled_work();

@@ -52,7 +52,6 @@ impl Watchers {
     }
 
     /// Returns `true` if an actor or a future still waits for the termination.
-    #[cfg(feature = "cluster")]
     pub(in crate::actor::cell) fn has_waiting(&self) -> bool {
         !self.actors.is_empty() || self.futures.iter().any(|reply| !reply.is_abandoned())
     }

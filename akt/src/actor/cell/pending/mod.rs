@@ -12,7 +12,7 @@ pub(crate) mod in_flight;
 pub(crate) mod streams;
 pub(crate) mod timers;
 
-use std::any::{Any, TypeId};
+use std::any::Any;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
@@ -40,8 +40,6 @@ pub(crate) type Then = Box<dyn FnOnce(Parts<'_>, Option<Box<dyn Any + Send>>) + 
 /// A pending request or pipe, which does not suspend the actor.
 pub(crate) struct Wait {
     pub(crate) then: Then,
-    /// Identifies the closure in the user's code, if there is one.
-    pub(crate) callback: Option<TypeId>,
     /// Whether other messages have to wait for it.
     pub(crate) exclusive: bool,
     /// It is a pipe that a moving grain need not finish.
@@ -75,7 +73,6 @@ pub(crate) struct Work {
     pub(crate) exclusive: u32,
     pub(crate) timers: Timers,
     pub(super) setup: Option<Box<Setup>>,
-    pub(super) start: Option<Box<super::hosted::steps::StartWork>>,
 }
 
 impl Work {
@@ -208,9 +205,6 @@ impl<A> Ctx<A> {
         if let Some(work) = &mut extras.work {
             work.backlog.release(Reason::WrongState);
             work.backlog.release(Reason::StoredCall);
-            if let Some(start) = &mut work.start {
-                start.note_state_set();
-            }
         }
         self.base().set_state(state);
         self.publish_stash();
@@ -441,7 +435,6 @@ impl Turn<'_> {
         let id = self.extras().next_id();
         let wait = Wait {
             then: Box::new(|parts, _| job(parts.untyped().1)),
-            callback: None,
             exclusive: false,
             is_interruptible: false,
             is_accepted_work: false,
@@ -479,7 +472,6 @@ impl Turn<'_> {
             }
             return true;
         }
-        self.before_answer(id);
         self.run_callback(|parts| (wait.then)(parts, answer));
         true
     }

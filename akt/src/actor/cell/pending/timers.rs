@@ -55,14 +55,11 @@ pub(crate) trait Calendar: Send {
 
     /// Moves past the ticks that are due.
     fn advance(&mut self) -> Ticks;
-
-    /// Returns a text that is equal for calendars with the same ticks.
-    fn description(&self) -> &str;
 }
 
 /// When a timer fires.
 pub(crate) enum Trigger {
-    Once,
+    Once(Instant),
     Every {
         due: Instant,
         interval: Duration,
@@ -74,17 +71,7 @@ pub(crate) enum Trigger {
 
 impl Trigger {
     fn is_once(&self) -> bool {
-        matches!(self, Self::Once)
-    }
-
-    /// Returns `true` if both repeat in the same way, or not at all.
-    fn repeats_like(&self, other: &Self) -> bool {
-        match (self, other) {
-            (Self::Once, Self::Once) => true,
-            (Self::Every { interval: one, .. }, Self::Every { interval: two, .. }) => one == two,
-            (Self::Calendar(one), Self::Calendar(two)) => one.description() == two.description(),
-            _ => false,
-        }
+        matches!(self, Self::Once(_))
     }
 }
 
@@ -145,65 +132,6 @@ pub(crate) struct Timers {
 }
 
 impl Timers {
-    pub(in crate::actor::cell) fn has_number(&self, number: u64) -> bool {
-        self.by_number.contains(number)
-    }
-
-    pub(in crate::actor::cell) fn numbers_after(&self, number: u64) -> Vec<u64> {
-        self.by_number.numbers_after(number)
-    }
-
-    pub(in crate::actor::cell) fn streams_after(&self, number: u64) -> Vec<u64> {
-        let mut numbers = self.numbers_after(number);
-        numbers.retain(|number| self.is_stream(*number));
-        numbers
-    }
-
-    /// Removes the stream `number`, if it is one. The caller must cancel it.
-    pub(in crate::actor::cell) fn take_stream(&mut self, number: u64) -> Option<Timer> {
-        let (key, _) = self.by_number.get(number)?;
-        if !key.is_stream() {
-            return None;
-        }
-        self.by_key.remove(key);
-        self.displace(number)
-    }
-
-    /// Merges the timers that start hooks have set again after `last_id` into the earlier ones, which
-    /// keep their deadlines. Returns those that the caller must cancel.
-    pub(in crate::actor::cell) fn merge_repeated(
-        &mut self,
-        last_id: u64,
-        is_from_hook: impl Fn(u64) -> bool,
-    ) -> Vec<Timer> {
-        let mut repeated = BTreeMap::new();
-        for number in self.numbers_after(last_id) {
-            if let Some(entry) = self.by_number.remove(number) {
-                self.by_key.remove(&entry.0);
-                repeated.insert(number, entry);
-            }
-        }
-        let mut unused = self.restore_displaced(last_id);
-        for (number, (key, mut timer)) in repeated {
-            let earlier = self.by_key.get(&key).copied();
-            // The earlier one may have filled a transient field. An interval ends only if it is canceled.
-            // A stream replaces any earlier one, because the new instance may hold its other half.
-            if key.is_stream() || (earlier.is_none() && timer.trigger.is_once()) {
-                unused.extend(self.insert(number, key, timer));
-                continue;
-            }
-            // The earlier action may refer to a child that has been replaced.
-            if let Some(earlier) = earlier.filter(|earlier| is_from_hook(*earlier))
-                && let Some((_, kept)) = self.by_number.get_mut(earlier)
-                && kept.trigger.repeats_like(&timer.trigger)
-            {
-                std::mem::swap(&mut kept.action, &mut timer.action);
-            }
-            unused.push(timer);
-        }
-        unused
-    }
-
     pub(in crate::actor::cell) fn has_displaced(&self) -> bool {
         self.displaced
             .as_ref()
@@ -243,7 +171,6 @@ impl Timers {
 
 impl Timers {
     /// Returns `true` if there is neither a timer nor a stream.
-    #[cfg(feature = "cluster")]
     pub(in crate::actor::cell) fn is_empty(&self) -> bool {
         self.by_number.is_empty()
     }
@@ -280,6 +207,17 @@ impl Timers {
             Key::Timer(key) if timer.trigger.is_once() => Some(key.clone()),
             _ => None,
         })
+    }
+
+    /// Returns the timers with their keys, but no stream.
+    #[cfg(feature = "cluster")]
+    pub(in crate::actor::cell) fn iter_mut(&mut self) -> impl Iterator<Item = (&str, &mut Timer)> {
+        self.by_number
+            .values_mut()
+            .filter_map(|(key, timer)| match key {
+                Key::Timer(key) => Some((&**key, timer)),
+                Key::Stream(_) => None,
+            })
     }
 
     /// Inserts a timer and returns the one it replaces.
@@ -381,7 +319,7 @@ impl Turn<'_> {
         }
 
         let ticks = match &mut timer.trigger {
-            Trigger::Once => return self.fire_once(number, key, timer),
+            Trigger::Once(_) => return self.fire_once(number, key, timer),
             Trigger::Stream(_) => return self.poll_stream(number, key, timer),
             Trigger::Calendar(calendar) => calendar.advance(),
             Trigger::Every { due, interval } => {
@@ -394,7 +332,7 @@ impl Turn<'_> {
             }
         };
         let Some(next_due) = ticks.next else {
-            timer.trigger = Trigger::Once;
+            timer.trigger = Trigger::Once(time::now());
             if ticks.times == 0 {
                 timer.action = Action::Nothing;
             }

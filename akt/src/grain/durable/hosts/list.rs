@@ -84,13 +84,18 @@ impl HostRecord {
 
     /// Returns `true` if the two are in different clusters, and can activate the same grain of `kind`.
     pub(super) fn conflicts_with(&self, other: &Self, kind: KindId) -> bool {
-        let is_coordinated = if self.datacenter == other.datacenter {
-            self.cluster == other.cluster
-                && self.origins.iter().any(|own| other.origins.contains(own))
-        } else {
-            self.with_home.contains(&kind) && other.with_home.contains(&kind)
-        };
-        !is_coordinated && self.kinds.contains(&kind) && other.kinds.contains(&kind)
+        let is_one_cluster = self.datacenter == other.datacenter
+            && self.cluster == other.cluster
+            && self.origins.iter().any(|own| other.origins.contains(own));
+        !is_one_cluster && self.shares_grains_with(other, kind)
+    }
+
+    /// Returns `true` if the two can activate the same grain of `kind`.
+    pub(super) fn shares_grains_with(&self, other: &Self, kind: KindId) -> bool {
+        let have_own_grains = self.datacenter != other.datacenter
+            && self.with_home.contains(&kind)
+            && other.with_home.contains(&kind);
+        !have_own_grains && self.kinds.contains(&kind) && other.kinds.contains(&kind)
     }
 
     pub(super) fn set_seeds(&mut self, mut seeds: Vec<SocketAddr>) {

@@ -3,7 +3,7 @@
 //! Each host has a record in the store's [`list`], and reads the list once a second. It writes
 //! heartbeats only while the list has a node that is not a member, so an idle cluster writes nothing.
 //!
-//! A record of another cluster may be left from a crash. It is enough to make strict grains check the
+//! A record of another cluster may be left from a crash. It is enough to make grains check the
 //! store (`persistence::journal::sharing`), but only its heartbeats are reported, and can
 //! [refuse a start](exclusion).
 //!
@@ -14,6 +14,7 @@ pub(crate) mod backfills;
 mod exclusion;
 mod list;
 mod monitor;
+mod promises;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -27,6 +28,8 @@ use self::exclusion::Rival;
 pub(in crate::grain) use self::exclusion::StartCheck;
 use self::list::{HostRecord, HostedSchema};
 use self::monitor::Monitor;
+use self::promises::Ledger;
+pub(super) use self::promises::exchange_promises;
 use crate::actor::StoreError;
 use crate::base::rng::Rng;
 use crate::base::time::{self, Instant};
@@ -116,7 +119,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
         },
         kinds,
         start: system.extension::<StartCheck>(),
-        possible_writers: 0,
+        promises: Ledger::of(system),
         written: time::now(),
         others: BTreeMap::new(),
         findings,

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use super::exclusion::{Exclusion, Rival, Standing, StartCheck};
 use super::list::{self, HostRecord};
+use super::promises::{HostName, Ledger};
 use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT, READ_INTERVAL};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_RETRY;
@@ -39,8 +40,7 @@ pub(super) struct Monitor {
     pub(super) own: HostRecord,
     /// `None` if the grain service was started without a check.
     pub(super) start: Option<Arc<StartCheck>>,
-    /// The number of listed hosts of other clusters that may have served this node's kinds.
-    pub(super) possible_writers: usize,
+    pub(super) promises: Arc<Ledger>,
     pub(super) written: Instant,
     /// By the names of their records.
     pub(super) others: BTreeMap<Bytes, Other>,
@@ -115,7 +115,7 @@ impl Monitor {
                 result.is_ok() && self.others.is_empty() && self.cluster.remote().is_none();
             if let Err(error) = result {
                 tracing::debug!(%error, "failed to update the store's list of hosts");
-                journal.sharing.note_unreadable();
+                journal.sharing.note_failed_read();
                 // The fault may also be blocking the heartbeats of the others.
                 for other in self.others.values_mut() {
                     other.expires = time::now() + EXPIRY;
@@ -174,10 +174,11 @@ impl Monitor {
         let is_proof_due =
             !findings.shared.is_empty() && time::now() >= self.written + MIN_HEARTBEAT_INTERVAL;
         let needs_heartbeat = is_renewal_due || has_new_origins || is_proof_due;
+        // A new host must count before the read extends the time in which grains answer from memory.
+        self.promises.set_listed(began, self.rival_hosts());
         self.journal
             .sharing
             .set_listed(began, findings.shared.clone());
-        self.contest_grains();
         self.report(findings);
         if needs_heartbeat {
             self.write_heartbeat(store).await?;
@@ -303,21 +304,17 @@ impl Monitor {
         }
     }
 
-    /// Makes all grains check the store while another cluster serves them, and once more when one of its
-    /// hosts has left. A node that is being refused has written nothing, and so costs nothing.
-    fn contest_grains(&mut self) {
-        let now = time::now();
-        let may_have_written = |other: &&Other| {
+    /// Names the listed hosts that could activate one of this node's grains.
+    fn rival_hosts(&self) -> BTreeSet<HostName> {
+        let rivals = self.others.values().filter(|other| {
             let mut kinds = self.own.kinds.iter();
-            other.host.starting_since.is_none()
-                && kinds.any(|kind| self.conflicts_with(other, *kind))
+            kinds.any(|kind| self.own.shares_grains_with(&other.host, *kind))
+        });
+        let name = |other: &Other| match &other.host.node {
+            Some(node) => node.clone(),
+            None => String::from_utf8_lossy(&other.record.name).into_owned(),
         };
-        let writers: Vec<_> = self.others.values().filter(may_have_written).collect();
-        let count = writers.len();
-        if count < self.possible_writers || writers.iter().any(|other| other.is_alive(now)) {
-            self.journal.sharing.contest_all();
-        }
-        self.possible_writers = count;
+        rivals.map(name).collect()
     }
 
     fn report(&self, findings: Findings) {

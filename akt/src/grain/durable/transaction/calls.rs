@@ -72,6 +72,13 @@ where
     type Error = E;
 
     fn add_to(self, list: &mut CallList) -> Reader<T, E> {
+        const {
+            assert!(
+                !P::NEEDS_ABORT_HOOK,
+                "an aborted transaction does not restore this grain's `#[transient]` fields; mark them \
+                 `#[transient(keep)]`, or repair them in an `#[on(abort)]` hook; see akt::docs::errors#akt0105"
+            );
+        }
         let (target, message) = self.into_parts();
         let index = list.push(target, message);
         Reader(Box::new(move |replies| {

@@ -11,6 +11,7 @@ use crate::persistence::data::{StoredEntity, StoredKind, read};
 use crate::persistence::keys::key_scan::KeyPages;
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
+use crate::persistence::records::residence::Residence;
 use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::records::task::StoredTask;
 use crate::persistence::records::{format, task};
@@ -104,6 +105,9 @@ impl StoredKind {
 
 /// Returns `None` unless the record is a call.
 fn describe(record: &Record) -> Option<String> {
+    if Residence::of_name(&record.name).is_some() {
+        return None;
+    }
     if let Some(name) = task::name_in(&record.name) {
         return Some(format!("task `{name}`"));
     }

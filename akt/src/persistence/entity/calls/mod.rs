@@ -118,8 +118,16 @@ pub(super) fn open(
         CallKind::Wake { now } => wake_at(entity, *now),
         // The activation and the call hook have done all that these ask for.
         CallKind::Preload | CallKind::AuthorizeEvents => {}
-        CallKind::Save | CallKind::EraseDropped if call.origin != Origin::Service => {
+        CallKind::Save | CallKind::EraseDropped | CallKind::KeepAlive(_)
+            if call.origin != Origin::Service =>
+        {
             return call.refuse(SendFault::Unauthorized.into());
+        }
+        #[cfg_attr(not(feature = "cluster"), allow(unused_variables))]
+        CallKind::KeepAlive(is_kept) => {
+            #[cfg(feature = "cluster")]
+            entity.keep_alive(*is_kept);
+            return probe(entity, call.sink.take());
         }
         CallKind::Save => return probe(entity, call.sink.take()),
         CallKind::EraseDropped => {

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
+use super::outage::outlast;
 use crate::actor::meter::Measure;
 use crate::actor::{StoreError, Ticket};
 use crate::base::limits::STORE_TIMEOUT;
@@ -39,6 +40,10 @@ impl Entity {
         &self,
         range: &RecordRange,
     ) -> Result<RecordPage, StoreError> {
+        outlast(self, || self.read_own_page(range)).await
+    }
+
+    async fn read_own_page(&self, range: &RecordRange) -> Result<RecordPage, StoreError> {
         let store = &*self.journal.connect().await?.store;
         for _ in 0..ATTEMPTS {
             let before = self.core().row();

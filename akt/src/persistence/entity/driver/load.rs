@@ -7,7 +7,7 @@ use tokio::sync::SemaphorePermit;
 
 use super::writes::{Sharing, complete_and_write, submit};
 use crate::actor::admission::{Operation, Permit};
-use crate::actor::step::{Recovered, Undone};
+use crate::actor::step::Recovered;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;
@@ -207,6 +207,7 @@ async fn load(
     fields: &mut dyn StoredState,
     admitted_with: Option<Permit>,
 ) -> Result<LoadedRow, StoreError> {
+    entity.until_free_to_take().await?;
     entity.core().note_contests(entity.contests());
     let began = time::now();
     let (stored, keys) = fence_and_read(entity).await?;
@@ -268,28 +269,6 @@ pub(crate) async fn waiting_records(
 ) -> Result<Vec<Record>, StoreError> {
     let store = &entity.journal.connect().await?.store;
     bounded(store.due(&entity.id, i64::MAX.cast_unsigned(), limit)).await
-}
-
-/// Gives a new instance the stored fields as they were before the aborted steps.
-pub(crate) async fn rebuild(
-    entity: &Entity,
-    fields: &mut dyn StoredState,
-) -> Result<(), StoreError> {
-    let undo = entity.core().take_undo();
-    if entity.options.has_events || entity.codec().restore(fields, undo).is_err() {
-        // The event hook may maintain transient fields, so it must see the events that a load replays.
-        // All steps before the aborted ones are committed, so the store has them.
-        let store = &*entity.journal.connect().await?.store;
-        let stored = bounded(store.read(&entity.id)).await?.unwrap_or_default();
-        if stored.last_event != entity.core().last_event().get() {
-            let detail = "another activation or a repair has changed the entity";
-            return Err(superseded(detail));
-        }
-        entity.codec().reset(fields)?;
-        load_fields(entity, store, &stored, fields).await?;
-    }
-    entity.core().finish_undo(Undone::NeedsRebuild);
-    Ok(())
 }
 
 /// Loads the snapshot and the later events. Returns the event from which the next snapshot counts.

@@ -5,16 +5,19 @@
 mod entries;
 pub(super) mod load;
 pub(super) mod lookup;
+pub(super) mod outage;
 pub(super) mod shared_commit;
 pub(super) mod writes;
 
 use std::future::poll_fn;
 use std::panic::AssertUnwindSafe;
+use std::pin::pin;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 
+use self::outage::outlast;
 use self::writes::{Sharing, complete_and_write};
 use super::Entity;
 use super::calls::failures::claim_refused;
@@ -96,12 +99,21 @@ async fn write_steps(entity: &Entity, submission: Submission, sharing: Sharing) 
     let start = time::now();
     let last_step = submission.last_step;
     let budget = entity.core().waits().turn.budget.take();
-    let permit = entity.journal.admission.force(budget);
-    let result = complete_and_write(entity, submission, sharing).await;
+    let mut permit = Some(entity.journal.admission.force(budget));
+    let mut write = pin!(complete_and_write(entity, submission, sharing));
+    let result = poll_fn(|cx| {
+        let polled = write.as_mut().poll(cx);
+        // Other grains must not queue behind a write that only waits.
+        permit.take_if(|_| entity.patience.is_waiting());
+        polled
+    })
+    .await;
     entity.time(Measure::STORE_WRITE, start);
     let result = match result {
         Ok(()) => {
-            permit.succeed(Operation::Write);
+            if let Some(permit) = permit {
+                permit.succeed(Operation::Write);
+            }
             Ok(())
         }
         Err(error) if sharing == Sharing::Never && error.is_refused_claim() => {
@@ -153,7 +165,7 @@ fn report_lock(entity: &Entity) {
 }
 
 async fn check_absent(entity: &Entity) -> Result<(), StoreError> {
-    match entity.load_row().await? {
+    match outlast(entity, || entity.load_row()).await? {
         None => Ok(()),
         Some(_) => Err(superseded("another activation wrote first")),
     }
@@ -188,7 +200,7 @@ async fn read_due(entity: &Entity) -> Vec<InboundCall> {
 
 async fn release(entity: &Entity, decided: Decided) {
     match (decided.output, decided.verdict) {
-        (Output::Run(run), verdict) => drop(contain(|| run(verdict))),
+        (Output::Run(run) | Output::Reply(run), verdict) => drop(contain(|| run(verdict))),
         (Output::Send(send), Err(fault)) => drop(refused(fault, || drop(send))),
         (Output::Send(send), Ok(())) => {
             if let Ok(Err(letter)) = AssertUnwindSafe(send).catch_unwind().await {

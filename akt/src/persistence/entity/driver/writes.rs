@@ -1,7 +1,8 @@
 //! Submits an entity's writes, and raises its epoch where a write needs that.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use super::outage::outlast;
 use super::shared_commit::{role_in_shared_commit, write_shared};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::STORE_PAGE;
@@ -93,6 +94,7 @@ pub(super) async fn complete_and_write(
     complete(entity, &mut submission, creation).await?;
     let write = submission.write;
     if sharing == Sharing::Allowed
+        && !entity.patience.outlasts_outage()
         && let Some(role) = role_in_shared_commit(entity, &write)
     {
         return Box::pin(write_shared(entity, role, write)).await;
@@ -110,16 +112,17 @@ pub(crate) async fn complete(
     submission.write.time = entity.now();
 
     if entity.is_strict() && !entity.journal.sharing.is_writable() {
-        Box::pin(entity.journal.sharing.until_writable()).await?;
+        Box::pin(outlast(entity, || entity.journal.sharing.until_writable())).await?;
     }
     if !submission.unsettled.is_empty() {
         // No other write is in flight, so the store is current.
         let names: Vec<_> = submission.unsettled.keys().cloned().collect();
-        let stored = Box::pin(entity.journal.find_reminders(&entity.id, &names)).await;
+        let find = || entity.journal.find_reminders(&entity.id, &names);
+        let stored = Box::pin(outlast(entity, find)).await;
         submission.keep_ticks(&stored.map_err(StoreError::unwritten)?);
     }
     if submission.cancels_reminders {
-        let stored = Box::pin(stored_reminders(entity)).await;
+        let stored = Box::pin(outlast(entity, || stored_reminders(entity))).await;
         submission.cancel_reminders(stored.map_err(StoreError::unwritten)?);
     }
     if Epoch::new(submission.write.epoch) == Epoch::NO_ROW {
@@ -147,8 +150,11 @@ async fn stored_reminders(entity: &Entity) -> Result<Vec<Record>, StoreError> {
 }
 
 async fn raise_epoch(entity: &Entity, sync: LogSync) -> Result<Activation, StoreError> {
-    let activations = &entity.journal.connect().await?.activations;
-    activations.raise_with(&entity.id, sync).await
+    let raise = || async move {
+        let activations = &entity.journal.connect().await?.activations;
+        activations.raise_with(&entity.id, sync).await
+    };
+    outlast(entity, raise).await
 }
 
 /// Creates the row of an entity that had none when it was loaded, and returns its epoch.
@@ -158,6 +164,7 @@ async fn raise_epoch(entity: &Entity, sync: LogSync) -> Result<Activation, Store
 /// If two activations both find the sequence at 0, the second has raised the epoch above the
 /// first's, whose write then conflicts.
 async fn create_row(entity: &Entity, sync: LogSync) -> Result<Epoch, StoreError> {
+    outlast(entity, || entity.until_free_to_take()).await?;
     let stored = raise_epoch(entity, sync).await?;
     let key_id = entity.journal.take_key_id(&entity.id);
     let mut core = entity.core();
@@ -199,13 +206,10 @@ pub(crate) async fn write_as_owner(
 /// Submits a write, which the store applies only if its epoch and sequence match the row.
 pub(super) async fn submit(entity: &Entity, write: Box<Write>) -> Result<(), StoreError> {
     let notice = WriteNotice::of(entity, &write);
-    let bytes = write_size(&write);
-    let connection = entity.journal.connect().await?;
-    let outcome = if has_claims(&write) {
-        Box::pin(submit_claim(connection, &write, bytes)).await
+    let outcome = if entity.patience.outlasts_outage() {
+        Box::pin(submit_until_decided(entity, write)).await
     } else {
-        let outcome = connection.writes.submit(entity.id.clone(), *write, bytes);
-        outcome.await
+        submit_once(entity, write).await
     };
     if notice.has_events && outcome.as_ref().is_err_and(StoreError::may_have_written) {
         entity.journal.notify_written(&entity.id.kind);
@@ -216,6 +220,49 @@ pub(super) async fn submit(entity: &Entity, write: Box<Write>) -> Result<(), Sto
         WriteOutcome::NoKey => return Err(no_key()),
     }
     Ok(())
+}
+
+async fn submit_once(entity: &Entity, write: Box<Write>) -> Result<WriteOutcome, StoreError> {
+    let bytes = write_size(&write);
+    let connection = entity.journal.connect().await?;
+    if has_claims(&write) {
+        return Box::pin(submit_claim(connection, &write, bytes)).await;
+    }
+    let outcome = connection.writes.submit(entity.id.clone(), *write, bytes);
+    outcome.await
+}
+
+/// Repeats a write through an outage. All attempts name the same sequence, so the store applies at most one.
+async fn submit_until_decided(
+    entity: &Entity,
+    write: Box<Write>,
+) -> Result<WriteOutcome, StoreError> {
+    let write = &write;
+    let doubt = &OnceLock::<StoreError>::new();
+    let attempt = || async move {
+        let outcome = submit_once(entity, write.clone()).await;
+        match (&outcome, doubt.get()) {
+            (Err(error), None) if error.may_have_written() => drop(doubt.set(error.clone())),
+            (Ok(WriteOutcome::Conflict), Some(_)) if has_applied(entity, write).await? => {
+                return Ok(WriteOutcome::Committed);
+            }
+            _ => {}
+        }
+        outcome
+    };
+    match (outlast(entity, attempt).await, doubt.get()) {
+        (Ok(WriteOutcome::Committed), _) => Ok(WriteOutcome::Committed),
+        // No later refusal rules out that an earlier attempt was applied, or still will be.
+        (_, Some(doubt)) => Err(doubt.clone()),
+        (outcome, None) => outcome,
+    }
+}
+
+/// Returns `true` if the row has exactly one more write under the epoch of `write`, which no one else has.
+async fn has_applied(entity: &Entity, write: &Write) -> Result<bool, StoreError> {
+    let store = &entity.journal.connect().await?.store;
+    let row = bounded(store.read(&entity.id)).await?;
+    Ok(row.is_some_and(|row| row.epoch == write.epoch && row.sequence == write.sequence + 1))
 }
 
 /// Returns why the store no longer has the row that a write expected.

@@ -12,13 +12,13 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 use super::env::Env;
-use super::proto::{Baseline, Beginning, Draft, Encoded, EventNumber};
+use super::proto::{Baseline, Beginning, Changes, Draft, Encoded, EventNumber};
 use crate::actor::meter::Measure;
 use crate::actor::step::Access;
 use crate::actor::{StoreError, StoredState};
 use crate::base::text::Sanitized;
 use crate::persistence::records::format::{self, rejected};
-use crate::persistence::snapshot::{Carried, Snapshots};
+use crate::persistence::snapshot::{Carried, Snapshots, StateDigest};
 use crate::persistence::store::Snapshot;
 
 pub(super) struct FieldCodec<'a> {
@@ -44,7 +44,7 @@ impl FieldCodec<'_> {
         if access == Access::Read {
             return baseline;
         }
-        baseline.undo = step.needs_undo.map(|cause| self.save(fields, cause));
+        baseline.undo = step.needs_undo.then(|| self.save(fields));
         if !self.env.options.has_events {
             baseline.indexed = self.indexed_values(fields, step.last_event);
         }
@@ -75,7 +75,7 @@ impl FieldCodec<'_> {
         fields: &mut dyn StoredState,
         mut draft: Draft,
     ) -> Result<Encoded, StoreError> {
-        let saved = draft.needs_undo.map(|cause| self.save(fields, cause));
+        let saved = draft.needs_undo.then(|| self.save(fields));
         let mut encoded = Encoded {
             undo: draft.baseline.undo.take().or(saved),
             ..Encoded::default()
@@ -145,6 +145,7 @@ impl FieldCodec<'_> {
         }
         if deleted_after.is_some() {
             let event = previous.plus(deleted.len()).get();
+            self.forget_stored_state();
             let deletion = Snapshot { state: None, event };
             return self.snapshots().complete(deletion).map(Some);
         }
@@ -157,7 +158,11 @@ impl FieldCodec<'_> {
                 event: event.get(),
             })
         };
-        let state = format::encode_changed_state(fields, before);
+        let state = if self.env.options.has_events {
+            format::encode_changed_state(fields, None)
+        } else {
+            self.state_to_store(fields, before, &encoded.changes)
+        };
         match state.and_then(|state| state.map(complete).transpose()) {
             Ok(snapshot) => Ok(snapshot),
             Err(error) if self.env.options.has_events => {
@@ -170,6 +175,36 @@ impl FieldCodec<'_> {
             }
             Err(error) => Err(error),
         }
+    }
+
+    /// Returns the state, unless it is as it was `before` a hook, or a handler has left it as it is stored.
+    fn state_to_store(
+        &self,
+        fields: &dyn StoredState,
+        before: Option<&Bytes>,
+        entries: &Changes,
+    ) -> Result<Option<Bytes>, StoreError> {
+        // Unknown fields are matched with the elements of a set by their order.
+        let state = if before.is_some() || self.carried.lock().has_unknown() {
+            format::encode_changed_state(fields, before)?
+        } else {
+            Some(format::encode_sorted_state(fields)?)
+        };
+        let Some(state) = state else {
+            return Ok(None);
+        };
+        let digest = StateDigest::of(&state);
+        let mut carried = self.carried.lock();
+        if carried.is_stored(digest) && entries.is_empty() && self.env.may_skip_write() {
+            return Ok(None);
+        }
+        carried.set_stored(digest);
+        Ok(Some(state))
+    }
+
+    /// Makes the next step that can change the state write it.
+    pub(super) fn forget_stored_state(&self) {
+        self.carried.lock().set_stored(StateDigest::default());
     }
 
     /// Returns the number of the last event that `snapshot` makes unnecessary.

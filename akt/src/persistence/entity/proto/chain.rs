@@ -481,7 +481,7 @@ impl Core {
         for part in self.chain.parts.iter_mut().rev() {
             if let Progress::Ended { before, undo, .. } = &mut part.progress {
                 self.events = before.events;
-                self.undo = Undo::merge(undo.take(), self.undo.take());
+                self.undo = undo.take().or(self.undo.take());
             }
         }
     }

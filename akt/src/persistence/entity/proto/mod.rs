@@ -72,17 +72,16 @@ use self::pipeline::Pipeline;
 pub(crate) use self::pipeline::{Job, Submission};
 pub(crate) use self::reminders::{CLOCK_SKEW_MILLIS, ReminderChanges, next_tick};
 use self::row::{EventCounts, Row};
-pub(crate) use self::step::{Baseline, Beginning, ChangedBy, Draft, Encoded, ReplyStep};
-use self::step::{Step, StepOrigin};
+use self::step::Step;
+pub(crate) use self::step::{Baseline, Beginning, Draft, Encoded, ReplyStep};
 use self::steps::Steps;
 pub(crate) use self::stored_calls::{Claimant, ReplyUse};
 use self::tasks::Tasks;
 pub(crate) use self::tasks::{Reported, result_record, task_record};
 use super::fields::undo::Undo;
-use crate::actor::step::{Status, StepNumber, Undone};
+use crate::actor::step::{Status, StepNumber};
 use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_PENDING_OUTPUTS};
-use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, unavailable};
 
 #[derive(Default)]
@@ -232,7 +231,7 @@ impl Core {
         if self.is_contested(contests) {
             self.verify_after(contests);
         }
-        let is_busy = self.pipeline.is_verifying()
+        let is_busy = self.pipeline.blocks_actor()
             || self.outputs.len() >= DURABLE_PENDING_OUTPUTS
             || self.pipeline.pending.bytes() >= DURABLE_PENDING_BYTES;
         self.pipeline.is_awaited |= is_busy;
@@ -244,23 +243,6 @@ impl Core {
         let is_locked = matches!(self.uncommitted_status(), Some(Status::InTransaction));
         self.pipeline.is_awaited |= is_locked;
         !is_locked
-    }
-
-    /// A start hook that runs again after an abort has already made its durable sends in this activation, unless
-    /// it changes the state too.
-    fn drop_repeated_sends(&mut self) {
-        let changes = &mut self.step.changes;
-        if matches!(
-            self.step.origin,
-            StepOrigin::StartHook {
-                is_rebuild: true,
-                ..
-            }
-        ) && changes.snapshot().is_none()
-            && changes.events().is_empty()
-        {
-            changes.revert_puts(|record| RecordKind::Send.matches(&record.name));
-        }
     }
 
     /// Follows [`close_step`](Self::close_step). Returns a part that must run beside the earlier ones.
@@ -281,7 +263,6 @@ impl Core {
             return None;
         }
         self.add_encoded(encoded);
-        self.drop_repeated_sends();
         let Some(ending) = self.step.ending() else {
             self.settle(self.current(), Outcome::Merged);
             return None;
@@ -431,7 +412,7 @@ impl Core {
             "the step was prepared for an undo"
         );
         step.undone.set();
-        self.undo = Undo::merge(self.undo.take(), step.baseline.undo.take());
+        self.undo = self.undo.take().or(step.baseline.undo.take());
         self.phase = Phase::Undoing;
     }
 
@@ -468,32 +449,20 @@ impl Core {
     }
 
     /// Follows [`Status::Aborted`], and returns what undoes all aborted steps.
-    pub(crate) fn begin_undo(&mut self) -> Option<&Undo> {
+    pub(crate) fn begin_undo(&mut self) -> Option<Box<Undo>> {
         debug_assert!(
-            self.is_undoing() || self.chain.needs_undo(),
+            matches!(self.phase, Phase::Undoing) || self.chain.needs_undo(),
             "only an aborted step is undone"
         );
         debug_assert!(!self.chain.has_parts(), "the undo follows the last outcome");
         self.chain = Chain::default();
         self.phase = Phase::Undoing;
-        self.undo.as_deref()
-    }
-
-    pub(crate) fn is_undoing(&self) -> bool {
-        matches!(self.phase, Phase::Undoing)
-    }
-
-    pub(crate) fn take_undo(&mut self) -> Option<Box<Undo>> {
         self.undo.take()
     }
 
     /// Until this is called, the fields count as lost, so no hook can save them.
-    pub(crate) fn finish_undo(&mut self, how: Undone) {
-        self.undo = None;
+    pub(crate) fn finish_undo(&mut self) {
         self.phase = Phase::Running;
-        if how == Undone::NeedsRebuild {
-            self.step.origin = StepOrigin::Rebuilt;
-        }
         self.effects.report_flushed = !self.may_be_writing();
     }
 }

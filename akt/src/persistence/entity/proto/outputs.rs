@@ -44,12 +44,6 @@ impl Outputs {
         self.held.is_empty() && !self.is_releasing
     }
 
-    /// Returns `true` if undoing `step` would drop an output.
-    pub(super) fn has_undoable(&self, step: StepNumber) -> bool {
-        let mut held = self.held.iter();
-        held.any(|held| held.step == step && held.is_undoable)
-    }
-
     /// Makes the outputs of `step` fail.
     pub(super) fn abort(&mut self, step: StepNumber, fault: &AskFault) {
         for held in self.held.iter_mut().filter(|held| held.step == step) {
@@ -96,6 +90,17 @@ impl Core {
         if self.steps.verdict(step).is_some() {
             self.drive();
         }
+    }
+
+    /// Takes the replies that wait for a write, to tell their callers that its outcome is unknown.
+    pub(crate) fn take_waiting_replies(&mut self) -> Vec<Output> {
+        let (replies, others): (VecDeque<_>, _) = std::mem::take(&mut self.outputs.held)
+            .into_iter()
+            .partition(|held| {
+                matches!(held.output, Output::Reply(_)) && self.steps.verdict(held.step).is_none()
+            });
+        self.outputs.held = others;
+        replies.into_iter().map(|held| held.output).collect()
     }
 
     /// Holds an effect of the running handler.

@@ -32,6 +32,10 @@ pub(super) struct Pipeline {
     /// The owner's count of contests when the state was last known to be current.
     pub(super) contests: u32,
     verification: Verification,
+    /// The verification is for a step that no other may follow until it is written.
+    is_exclusive: bool,
+    /// The driver's job waits for the store to return.
+    is_stalled: bool,
 }
 
 /// A check that no other activation has used the entity since this one loaded it.
@@ -82,6 +86,8 @@ impl Pipeline {
             wakes_successor: false,
             contests: _,
             verification: Verification::Done,
+            is_exclusive: false,
+            is_stalled: false,
         } = self
         else {
             return false;
@@ -93,12 +99,18 @@ impl Pipeline {
         if step.blocks_next {
             // A verification is a write of all pending changes, during which the actor waits.
             self.verification = Verification::Wanted;
+            self.is_exclusive = true;
         }
         self.pending.append(step.changes);
     }
 
     pub(super) fn is_verifying(&self) -> bool {
         self.verification != Verification::Done
+    }
+
+    /// During an outage, the actor refuses asks and runs its other work, whose outputs wait for the verification.
+    pub(super) fn blocks_actor(&self) -> bool {
+        self.is_verifying() && (self.is_exclusive || !self.is_stalled)
     }
 
     /// The failed record must be postponed in the store first, or it would be read again.
@@ -114,6 +126,12 @@ impl Core {
             self.pipeline.has_written = false;
             self.effects.start_driver = true;
         }
+    }
+
+    /// Notes whether the driver's job waits for the store to return.
+    pub(crate) fn set_stalled(&mut self, is_stalled: bool) {
+        self.pipeline.is_stalled = is_stalled;
+        self.effects.wake_actor |= is_stalled && take(&mut self.pipeline.is_awaited);
     }
 
     pub(crate) fn may_be_writing(&self) -> bool {
@@ -153,13 +171,14 @@ impl Core {
         // If the verification has failed, so has the activation.
         if self.pipeline.verification == Verification::Running {
             self.pipeline.verification = Verification::Done;
+            self.pipeline.is_exclusive = false;
         }
         // Later changes build on a failed write, so they must never reach the store. A transaction's
         // parts run in their own tasks, and each starts the driver when it is resolved.
         let is_blocked = self.failure().is_some() || self.chain.has_parts();
         let is_clean = self.pipeline.pending.is_empty();
         // No write is in flight here, so steps without changes depend only on confirmed ones.
-        if is_clean && !is_blocked {
+        if is_clean && !is_blocked && !self.pipeline.is_verifying() {
             self.steps.commit_to(self.steps.last_ended());
         }
         if let Some(decided) = self.outputs.next_decided(&self.steps) {

@@ -154,10 +154,6 @@ impl Core {
     ) {
         let keeps_tick = match self.step.origin {
             _ if repeats => Some(KeepsTick::SameTiming),
-            // Otherwise, frequent aborts would put it off indefinitely.
-            StepOrigin::StartHook {
-                is_rebuild: true, ..
-            } => Some(KeepsTick::DueBy(u64::MAX)),
             StepOrigin::StartHook { .. } => Some(KeepsTick::DueBy(now + CLOCK_SKEW_MILLIS)),
             _ => None,
         };

@@ -94,10 +94,6 @@ impl Core {
         self.row
     }
 
-    pub(crate) fn last_event(&self) -> EventNumber {
-        self.events.last
-    }
-
     /// Begins with a row whose epoch the load has raised. All writes require the data key `key_id`.
     pub(crate) fn loaded(
         &mut self,

@@ -20,7 +20,7 @@ use crate::actor::{AskFault, StoreError};
 use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_PENDING_BYTES};
 use crate::persistence::DurableOptions;
 use crate::persistence::entity::fields::indexes::IndexedValues;
-use crate::persistence::entity::fields::undo::{Discard, Undo};
+use crate::persistence::entity::fields::undo::Undo;
 use crate::persistence::records::format::rejected;
 use crate::persistence::store::{Record, unavailable};
 
@@ -51,11 +51,7 @@ pub(super) struct Step {
 pub(super) enum StepOrigin {
     #[default]
     Plain,
-    /// Nothing yet, but an abort has just replaced the actor's instance.
-    Rebuilt,
-    /// After an abort, the start hooks run again only for the transient fields.
     StartHook {
-        is_rebuild: bool,
         /// The handler of a durable send that must not be repeated.
         send: Option<&'static str>,
     },
@@ -94,18 +90,10 @@ impl Baseline {
     }
 }
 
-/// What is about to change fields that an undo may have to restore.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ChangedBy {
-    Deletion,
-    /// A handler or the event hook has `&mut self`, and so may change transient fields too.
-    MutableCode,
-}
-
 /// What must be saved before a handler runs.
 pub(crate) struct Beginning {
     pub(crate) undoable: Option<Undoable>,
-    pub(crate) needs_undo: Option<ChangedBy>,
+    pub(crate) needs_undo: bool,
     pub(crate) last_event: EventNumber,
 }
 
@@ -120,7 +108,7 @@ pub(crate) struct Draft {
     /// As of the step before it.
     pub(crate) counts: EventCounts,
     pub(crate) baseline: Baseline,
-    pub(crate) needs_undo: Option<ChangedBy>,
+    pub(crate) needs_undo: bool,
     pub(crate) can_be_undone: bool,
 }
 
@@ -179,14 +167,11 @@ impl Step {
         }
     }
 
-    fn needs_undo(&self, access: Access) -> Option<ChangedBy> {
-        if !self.undone.is_settable() || self.baseline.undo.is_some() {
-            None
-        } else if access != Access::Read || !self.changes.events().is_empty() {
-            Some(ChangedBy::MutableCode)
-        } else {
-            self.deleted_after.map(|_| ChangedBy::Deletion)
-        }
+    fn needs_undo(&self, access: Access) -> bool {
+        let may_change = access != Access::Read
+            || !self.changes.events().is_empty()
+            || self.deleted_after.is_some();
+        may_change && self.undone.is_settable() && self.baseline.undo.is_none()
     }
 }
 
@@ -216,11 +201,7 @@ impl Core {
     pub(crate) fn begin_step(&mut self, access: Access, may_claim: bool) -> Beginning {
         let step = &mut self.step;
         if access == Access::Start {
-            let is_rebuild = matches!(step.origin, StepOrigin::Rebuilt);
-            step.origin = StepOrigin::StartHook {
-                is_rebuild,
-                send: None,
-            };
+            step.origin = StepOrigin::StartHook { send: None };
         }
         let undoable = if step.transaction().is_some() {
             Some(Undoable::Transaction(step.undone.clone()))
@@ -293,7 +274,7 @@ impl Core {
 
     /// Notes a durable send to a handler that is not idempotent.
     pub(crate) fn note_send(&mut self, method: &'static str) {
-        if let StepOrigin::StartHook { send, .. } = &mut self.step.origin {
+        if let StepOrigin::StartHook { send } = &mut self.step.origin {
             *send = Some(method);
         }
     }
@@ -304,9 +285,7 @@ impl Core {
         let is_unchanged =
             encoded.changes.snapshot().is_none() && self.step.changes.events().is_empty();
         match self.step.origin {
-            StepOrigin::StartHook {
-                send: Some(method), ..
-            } if is_unchanged => Err(rejected(format!(
+            StepOrigin::StartHook { send: Some(method) } if is_unchanged => Err(rejected(format!(
                 "a start hook would repeat its durable send to `{method}` at each activation; note the send in a \
                  stored field, or mark that handler `idempotent`"
             ))),
@@ -435,30 +414,13 @@ impl Core {
                 let kept = self.step.call_changes.take().unwrap_or_default();
                 let dropped = std::mem::replace(&mut self.step.changes, *kept);
                 self.inbox.reread_reminders(&dropped);
-                // Every change adds to the size, even one that replaces or deletes a record.
-                let has_effects = dropped.bytes() != self.step.changes.bytes()
-                    || self.step.deleted_after.is_some()
-                    || self.outputs.has_undoable(self.current());
-                if let Some(undo) = &mut self.step.baseline.undo {
-                    undo.discard = if has_effects {
-                        Discard::Effects
-                    } else {
-                        Discard::OnlyFields
-                    };
-                }
-                // Only a write shows that the error was not decided on a stale state.
-                if access == Access::Write {
-                    self.force_write();
-                }
                 Ok(None)
             }
             Prospect::Commit => {
                 let mut draft = self.draft(access);
                 draft.baseline = take(&mut self.step.baseline);
                 // From here on, only a transaction or a claim can undo the step.
-                draft
-                    .needs_undo
-                    .take_if(|_| !is_transaction && !options.has_unique_index());
+                draft.needs_undo &= is_transaction || options.has_unique_index();
                 Ok(Some(draft))
             }
         }

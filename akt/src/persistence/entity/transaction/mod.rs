@@ -196,7 +196,10 @@ impl Part {
                 PartEnd::Aborted(AskFault::Store(error))
             }
             Resolution::Failed(error)
-                if self.is_fenced || error.kind() == StoreErrorKind::Superseded =>
+                if self.is_fenced
+                    || error.kind() == StoreErrorKind::Superseded
+                    || (error.kind() == StoreErrorKind::Unavailable
+                        && entity.patience.outlasts_outage()) =>
             {
                 let fault = AskFault::Store(entity.named(&error));
                 // The store does not say which of the grains is stale, so each finds out for itself.

@@ -9,26 +9,25 @@ use std::time::Duration;
 
 use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::Turn;
-use crate::actor::cell::{Activity, Phase, Timer, Wait};
+use crate::actor::cell::{Activity, Timer, Wait};
 use crate::actor::refs::any::AnyRef;
 use crate::actor::refs::target::StopKind;
-use crate::actor::step::{Transient, Undone};
-use crate::base::panic::{catch, contain};
-use crate::supervision::Failure;
+use crate::actor::step::Undone;
+use crate::base::panic::contain;
 
 /// The cell as it was before a handler or hook whose effects may be undone.
 pub(super) struct Savepoint {
     pub(super) stage: Stage,
     /// Later timers, waits and stashed messages have higher IDs.
-    pub(super) last_id: u64,
+    last_id: u64,
     behavior: Behavior,
     stashed: BTreeSet<u64>,
     children: BTreeSet<u64>,
 }
 
 /// The behavior state, and the stack below it.
-#[derive(Clone, Default, PartialEq, Eq)]
-pub(super) struct Behavior {
+#[derive(PartialEq, Eq)]
+struct Behavior {
     state: u8,
     stack: Vec<u8>,
 }
@@ -39,12 +38,6 @@ pub(super) enum Stage {
     Transaction,
     /// The same, for a step that may claim a unique value, or whose error discards it.
     Claim,
-    /// The transient fields are being rebuilt, and the new instance has no stored fields yet.
-    Loading,
-    /// The same, but only a new activation of the entity can provide them.
-    Reloading,
-    /// The start hooks run on that instance.
-    Starting,
 }
 
 impl Turn<'_> {
@@ -78,13 +71,11 @@ impl Turn<'_> {
         session.is_some_and(|session| session.savepoint.is_some() || session.has_continued)
     }
 
-    /// Ends the savepoint of a committed transaction, or of start hooks that have run again.
+    /// Ends the savepoint of a committed step.
     pub(super) fn release_savepoint(&mut self) {
-        let Some(savepoint) = self.session().and_then(|session| session.savepoint.take()) else {
+        let savepoint = self.session().and_then(|session| session.savepoint.take());
+        if savepoint.is_none() {
             return;
-        };
-        if savepoint.stage == Stage::Starting {
-            self.merge_start_work(savepoint.last_id, &savepoint.behavior);
         }
         if let Some(work) = self.work_if_any() {
             let timers = work.timers.release_displaced();
@@ -100,9 +91,7 @@ impl Turn<'_> {
         let has_continued = self
             .session()
             .is_some_and(|session| std::mem::take(&mut session.has_continued));
-        let mut is_cell_unchanged = false;
         if let Some(savepoint) = &savepoint {
-            is_cell_unchanged = !self.has_changed_since(savepoint);
             self.restore_behavior_and_timers(savepoint);
             self.restore_waits_and_stash(savepoint);
             for child in self.base().children() {
@@ -111,77 +100,51 @@ impl Turn<'_> {
                 }
             }
         }
-        let has_hook = self
-            .vtable()
-            .durable
-            .as_ref()
-            .is_some_and(|durable| durable.has_abort_hook);
-        let transient = if has_hook {
-            Transient::Keep
-        } else if is_cell_unchanged {
-            Transient::RebuildIfUndone
-        } else {
-            Transient::Rebuild
+        let Some(durable) = &self.vtable().durable else {
+            return;
         };
         let is_alone = savepoint
             .as_ref()
             .is_some_and(|savepoint| savepoint.stage == Stage::Claim);
         let gate = self.gate();
-        match gate
+        let undone = gate
             .zip(self.stored())
-            .map(|(gate, state)| gate.undo(state, transient))
-        {
+            .map(|(gate, state)| gate.undo(state));
+        let has_outdated_cache = match undone {
             // A hook refreshes the views, so a view that returns an error would be read endlessly.
-            Some(Undone::Unchanged) if is_alone => {}
-            Some(Undone::Unchanged | Undone::InPlace) => {
-                if has_hook
-                    && (savepoint.is_some() || has_continued)
-                    && let Some(outcome) = self.hook(Activity::AbortHook)
-                {
-                    self.state_hook_ended(outcome);
-                }
-            }
-            Some(Undone::NeedsRebuild) => self.begin_rebuild(Stage::Loading),
-            Some(Undone::NeedsReload) | None => self.begin_rebuild(Stage::Reloading),
-        }
-    }
-
-    /// Stops the children first: the references to them are transient, and the new instance needs
-    /// their names.
-    fn begin_rebuild(&mut self, stage: Stage) {
-        self.attach();
-        // Every grain has a factory.
-        if self.extras().factory.is_none() {
-            return self.restart_after(Duration::ZERO);
-        }
-        if let Some(session) = self.session() {
-            session.rebuild = Some(stage);
-        }
-        self.cancel_start_waits();
-        self.cancel_wakeup();
-        self.lifecycle().enter(Phase::Restarting);
-    }
-
-    /// Replaces the instance and runs its start hooks, as a restart does, but keeps the work of its
-    /// handlers. Returns `false` if no abort has asked for that.
-    pub(in crate::actor::cell::hosted) fn rebuild_transient_fields(&mut self) -> bool {
-        let session = self
-            .extras_if_any()
-            .and_then(|extras| extras.session.as_mut());
-        let Some(stage) = session.and_then(|session| session.rebuild.take()) else {
-            return false;
+            Some(Undone::Unchanged) if is_alone => return,
+            Some(Undone::Unchanged) => false,
+            // A transaction that names the actor compiles only with the hook, but one through a protocol does not.
+            Some(Undone::InPlace) => durable.needs_abort_hook && !is_alone,
+            Some(Undone::WithoutSkippedData) => self.vtable().has_start || durable.needs_abort_hook,
+            Some(Undone::NeedsReload) | None => return self.restart_after(Duration::ZERO),
         };
-        self.lifecycle().enter(Phase::New);
-        self.claim.drop_state();
-        if let Err(payload) = catch(|| self.claim.build_state()) {
-            self.failed(Failure::from_panic(payload).into());
-            return true;
+        if !durable.has_abort_hook {
+            if has_outdated_cache {
+                self.restart_for_cache();
+            }
+        } else if (savepoint.is_some() || has_continued)
+            && let Some(outcome) = self.hook(Activity::AbortHook)
+        {
+            self.state_hook_ended(outcome);
         }
-        self.set_savepoint(stage);
-        if let Some(outcome) = self.run_hook(Activity::Recovery) {
-            self.recovered(outcome);
+    }
+
+    /// The last resort for a cache that the compiler cannot see, and that only the start hook can fill.
+    fn restart_for_cache(&mut self) {
+        let kind = (self.vtable().name)().text;
+        if self
+            .base()
+            .services()
+            .is_first_warning("restart after abort", kind)
+        {
+            tracing::warn!(
+                kind,
+                "restarting an actor, because an abort may have outdated its transient or skipped \
+                 fields; add an `#[on(abort)]` hook that repairs them"
+            );
         }
-        true
+        self.restart_after(Duration::ZERO);
     }
 
     /// Returns `true` if a transaction's handler has changed something that an abort would undo.
@@ -211,7 +174,7 @@ impl Turn<'_> {
             })
     }
 
-    pub(super) fn behavior(&mut self) -> Behavior {
+    fn behavior(&mut self) -> Behavior {
         Behavior {
             state: self.engine().state,
             stack: self
@@ -221,7 +184,7 @@ impl Turn<'_> {
         }
     }
 
-    pub(super) fn set_behavior(&mut self, behavior: &Behavior) {
+    fn set_behavior(&mut self, behavior: &Behavior) {
         self.engine().state = behavior.state;
         self.base().set_state(behavior.state);
         if self.work_if_any().is_some() || !behavior.stack.is_empty() {
@@ -271,14 +234,14 @@ impl Turn<'_> {
         contain(|| drop(stashed));
     }
 
-    pub(super) fn discard_timers(&self, timers: Vec<Timer>) {
+    pub(in crate::actor::cell::hosted) fn discard_timers(&self, timers: Vec<Timer>) {
         for timer in timers {
             timer.cancel_event(self.base().services());
             contain(|| drop(timer));
         }
     }
 
-    pub(super) fn discard_waits(&self, waits: impl IntoIterator<Item = Wait>) {
+    fn discard_waits(&self, waits: impl IntoIterator<Item = Wait>) {
         for wait in waits {
             if let Some(timer_id) = wait.timer_id {
                 self.base().services().cancel_timer_event(timer_id);

@@ -4,7 +4,7 @@ mod abort;
 mod admission;
 mod chain;
 mod claim;
-mod start_work;
+mod outage;
 #[cfg(feature = "cluster")]
 mod subscribers;
 mod trace;
@@ -14,8 +14,7 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use self::abort::{Savepoint, Stage};
-pub(in crate::actor::cell) use self::start_work::StartWork;
+use self::abort::Savepoint;
 use self::trace::CommitTrace;
 pub(in crate::actor::cell) use self::vtable::DurableVTable;
 use crate::actor::call::kind::CallKind;
@@ -33,7 +32,7 @@ use crate::actor::refs::target::StopKind;
 use crate::actor::remoting::codec::decode_into;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
-use crate::actor::step::ticket::{Gated, TellLog, Ticket};
+use crate::actor::step::ticket::{Gated, Ticket};
 use crate::actor::step::{Access, Fact, Gate, Status, StepNumber, StoredState, Until};
 use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::undo::UndoFlag;
@@ -56,12 +55,8 @@ pub(in crate::actor::cell) struct Session {
     savepoint: Option<Box<Savepoint>>,
     /// The savepoint of a transaction was released before its outcome.
     has_continued: bool,
-    /// How the transient fields are rebuilt, once the children have stopped.
-    rebuild: Option<Stage>,
     /// That of the running step.
     undone: UndoFlag,
-    /// Set while a start hook runs, or work that one has started.
-    tells: Option<TellLog>,
 }
 
 impl Session {
@@ -74,9 +69,7 @@ impl Session {
             was_idle,
             savepoint: None,
             has_continued: false,
-            rebuild: None,
             undone: UndoFlag::default(),
-            tells: None,
         })
     }
 }
@@ -114,28 +107,13 @@ pub(super) fn recover<'a>(
     let (actor, ctx) = parts.untyped();
     let me = ctx.to_any_ref();
     let session = &mut ctx.extras_of_cell().1.session;
-    if let Some(session) = session
-        && let Some(savepoint) = &mut session.savepoint
-        && savepoint.stage == Stage::Loading
-    {
-        savepoint.stage = Stage::Starting;
-        let rebuilt = Arc::clone(&session.gate).load((durability.stored)(actor));
-        return slot.run_on_any_thread(async move { Ok(rebuilt.await?) });
-    }
-    let mut savepoint = session
-        .as_mut()
-        .and_then(|previous| previous.savepoint.take())
-        .filter(|savepoint| savepoint.stage == Stage::Reloading);
-    if let Some(savepoint) = &mut savepoint {
-        savepoint.stage = Stage::Starting;
-    }
     let previous = session.take().map(|previous| previous.gate);
     let gate = match (durability.open)(me, &durability.methods, previous) {
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
     };
     let recovery = Arc::clone(&gate).load((durability.stored)(actor));
-    session.insert(Session::new(gate, false)).savepoint = savepoint;
+    *session = Some(Session::new(gate, false));
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
 
@@ -207,7 +185,6 @@ impl Turn<'_> {
         Some(Ticket {
             gate: Arc::clone(&session.gate) as _,
             undone: session.undone.clone(),
-            tells: session.tells.clone(),
             step,
         })
     }
@@ -223,9 +200,6 @@ impl Turn<'_> {
         };
         session.was_idle = false;
         session.undone = UndoFlag::default();
-        if access == Access::Start {
-            session.tells = Some(TellLog::default());
-        }
         session.open = Some((session.gate.step().number, access));
     }
 
@@ -307,11 +281,18 @@ impl Turn<'_> {
         let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
             return false;
         };
-        if origin.is_verified || session.gate.poll(Until::Verified) {
+        if origin.is_verified || !session.gate.must_verify_message() {
             return false;
         }
+        let gate = Arc::clone(&session.gate);
         origin.is_verified = true;
         self.put_back(message, origin);
+        // One check serves all messages that have arrived before it starts.
+        self.dequeue_ahead(STORE_PAGE);
+        if let Some(work) = self.work_if_any() {
+            work.backlog.mark_ready_as_verified();
+        }
+        gate.verify();
         true
     }
 
@@ -382,7 +363,6 @@ impl Turn<'_> {
             return false;
         };
         let mut is_decoded = true;
-        let mut is_gated = false;
         let mut saves_state = false;
         if let Some(mut call) = message.take_inbound() {
             // The other grains of a transaction must see the same caller.
@@ -392,8 +372,7 @@ impl Turn<'_> {
                 call.extras.get_or_insert_default().context = Some(context);
             }
             is_decoded = false;
-            is_gated = call.kind().needs_gate();
-            let gate = is_gated.then(|| self.gate()).flatten();
+            let gate = call.kind().needs_gate().then(|| self.gate()).flatten();
             let mut decode = |call: InboundCall| {
                 if authorization == Authorization::Postponed {
                     call.refuse(SendFault::Unauthorized.into());
@@ -415,9 +394,6 @@ impl Turn<'_> {
             }
             drop(self.end_step(Ok(())));
             return false;
-        }
-        if !is_gated {
-            self.enter_told();
         }
         let is_read_only = (durability.admit)(message, Some(&ticket));
         if (durability.may_fail)(message) {
@@ -516,7 +492,9 @@ impl Turn<'_> {
         if let Some(trace) = self.session().and_then(|session| session.trace.take()) {
             trace.start();
         }
-        self.track_start_work(access);
+        if self.has_runtime_state() || self.base().child_count() > 0 {
+            gate.note(Fact::HasMemory);
+        }
         #[cfg(feature = "cluster")]
         if self.would_recreate(&*gate, access) {
             self.refuse_recreation();
@@ -605,10 +583,6 @@ impl Turn<'_> {
             }
             return;
         };
-        // A rebuild has failed. As after a failed write, the next activation gets the mailbox.
-        if self.has_savepoint() && self.base().owner().is_some() {
-            return self.end_before_start();
-        }
         let is_grain = self.base().owner().is_some();
         let is_first = self.lifecycle().is_first_start();
         let Some(cause) = error.inner().downcast_ref::<StoreError>().cloned() else {

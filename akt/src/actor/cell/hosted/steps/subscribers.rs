@@ -149,7 +149,7 @@ impl Turn<'_> {
     /// A message to the grain itself counts, because it would pass for an ordinary call.
     pub(super) fn would_recreate(&mut self, gate: &dyn Gate, access: Access) -> bool {
         self.stays_deleted()
-            && (self.has_told_itself()
+            && (gate.has_told(self.base().uid)
                 || self
                     .stored()
                     .is_some_and(|state| gate.would_store(state, access, true)))

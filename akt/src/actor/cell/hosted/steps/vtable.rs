@@ -13,6 +13,8 @@ use crate::actor::{Actor, HandlerOptions, InboundCall, Protocol, WireProtocol};
 pub(in crate::actor::cell) struct DurableVTable {
     pub(super) open: Open,
     pub(super) has_abort_hook: bool,
+    /// It has no abort hook, and a transaction may change a transient field without `keep`.
+    pub(super) needs_abort_hook: bool,
     pub(super) methods: MethodTable,
     pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
     /// Makes the reply wait for the step, if one is given. Returns whether the handler takes `&self`.
@@ -27,7 +29,13 @@ impl DurableVTable {
         let Some(durability) = A::DURABILITY else {
             return None;
         };
+        assert!(
+            A::HAS_ABORT || !durability.has_unique_index || durability.caches.is_empty(),
+            "a write that loses a unique value is undone, which does not restore `#[transient]` fields; mark them \
+             `#[transient(keep)]`, or repair them in an `#[on(abort)]` hook; see akt::docs::errors#akt0105"
+        );
         Some(Self {
+            needs_abort_hook: A::Protocol::NEEDS_ABORT_HOOK,
             open: durability.open,
             has_abort_hook: A::HAS_ABORT,
             methods: MethodTable::of::<A::Protocol>(),

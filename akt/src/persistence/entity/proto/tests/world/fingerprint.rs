@@ -98,7 +98,7 @@ hash_as! {
     KeyRecord: |it| it.encode();
     PartCall: |it| it.key.as_ref();
     // The history only grows, so the size of a copy identifies it.
-    Undo: |it| (it.size(), discriminant(&it.discard));
+    Undo: |it| it.size();
     UndoFlag: |it| (it.is_settable(), it.is_set());
     ClaimOutcome: |it| it.check();
     // Each step has one output, so the step's number identifies it.

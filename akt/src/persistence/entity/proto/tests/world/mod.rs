@@ -18,7 +18,7 @@ use self::store::Store;
 use crate::actor::call::kind::DueToken;
 use crate::actor::step::methods::Handler;
 use crate::actor::step::output::Output;
-use crate::actor::step::{Access, Status, StepNumber, Undone};
+use crate::actor::step::{Access, Status, StepNumber};
 use crate::actor::{AskFault, StoreError, StoreErrorKind};
 use crate::persistence::DurableOptions;
 use crate::persistence::entity::fields::undo::Undo;
@@ -353,7 +353,7 @@ impl World {
                 // The history only grows, so the size of a copy identifies it.
                 node.history
                     .truncate(node.core.begin_undo().unwrap().size());
-                node.core.finish_undo(Undone::InPlace);
+                node.core.finish_undo();
             }
             Status::RolledBack | Status::Failed(_) => node.actor = Actor::Stopped,
         }
@@ -440,11 +440,11 @@ impl World {
             let beginning = node.core.begin_step(Access::Write, call == Call::Claim);
             let copy = StateCopy {
                 encoded: node.history.clone().into(),
-                has_coded_value: false,
+                has_skipped_data: false,
             };
             let undo = beginning
                 .needs_undo
-                .map(|cause| Undo::new(Some(copy), Default::default(), cause));
+                .then(|| Undo::new(Some(copy), Default::default()));
             node.core.set_baseline(Baseline {
                 undo,
                 ..Baseline::default()
@@ -515,6 +515,9 @@ impl World {
             .close_step(access, &DurableOptions::DEFAULT)
             .unwrap();
         assert_eq!(draft.is_none(), call == Call::Discard);
+        if draft.is_none() {
+            node.core.force_write();
+        }
         let mut encoded = Encoded::default();
         if let Some(draft) = draft.filter(|_| call != Call::Read) {
             let deleted = Self::deleted_events(&self.calls, &node.history);

@@ -1,0 +1,114 @@
+//! Lets an activation outlast an outage of the store, if it has memory that the next one would lack.
+//!
+//! Any other activation ends at its first failed operation, which tells its callers at once that nothing was written.
+
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
+
+use crate::actor::step::output::Output;
+use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::base::limits::{OUTAGE_BACKOFF, OUTAGE_REPLY_WAIT};
+use crate::base::panic::contain;
+use crate::base::time;
+use crate::persistence::entity::Entity;
+use crate::persistence::entity::env::Env;
+use crate::persistence::store::unavailable;
+
+/// Whether an activation waits for the store to return.
+pub(in crate::persistence::entity) struct Patience {
+    /// A saga's memory is derived from its journal.
+    is_saga: bool,
+    has_memory: AtomicBool,
+    /// The operations that are waiting. The driver has one, and the running handler may have others.
+    waiting: AtomicU8,
+}
+
+impl Patience {
+    pub(in crate::persistence::entity) fn of(env: &Env) -> Self {
+        Self {
+            is_saga: env.id.kind.starts_with("akt.Saga"),
+            has_memory: AtomicBool::new(env.options.has_transient_fields),
+            waiting: AtomicU8::new(0),
+        }
+    }
+
+    pub(in crate::persistence::entity) fn note_memory(&self) {
+        self.has_memory.store(true, Ordering::Relaxed);
+    }
+
+    pub(in crate::persistence::entity) fn outlasts_outage(&self) -> bool {
+        !self.is_saga && self.has_memory.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn is_waiting(&self) -> bool {
+        self.waiting.load(Ordering::Relaxed) > 0
+    }
+
+    pub(in crate::persistence::entity) fn outage(&self) -> Option<StoreError> {
+        self.is_waiting()
+            .then(|| unavailable("an earlier write is waiting for the store to return"))
+    }
+}
+
+/// Counts an operation as waiting until it is dropped.
+struct Waiting<'a>(&'a Entity);
+
+impl<'a> Waiting<'a> {
+    fn begin(entity: &'a Entity) -> Self {
+        let mut core = entity.core();
+        entity.patience.waiting.fetch_add(1, Ordering::Relaxed);
+        core.set_stalled(true);
+        Self(entity)
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        let mut core = self.0.core();
+        let before = self.0.patience.waiting.fetch_sub(1, Ordering::Relaxed);
+        core.set_stalled(before > 1);
+    }
+}
+
+fn must_retry(entity: &Entity, error: &StoreError) -> bool {
+    use StoreErrorKind::{OutcomeUnknown, Unavailable};
+    matches!(error.kind(), Unavailable | OutcomeUnknown)
+        && entity.patience.outlasts_outage()
+        && entity.core().failure().is_none()
+        && !entity.has_ended()
+        && entity.is_exclusive() != Some(false)
+}
+
+/// Runs an operation that is safe to repeat, until the store answers or the activation has nothing left to lose.
+pub(super) async fn outlast<T, F: Future<Output = Result<T, StoreError>>>(
+    entity: &Entity,
+    mut attempt: impl FnMut() -> F,
+) -> Result<T, StoreError> {
+    let mut waiting = None;
+    loop {
+        let error = match attempt().await {
+            Err(error) if must_retry(entity, &error) => error,
+            result => return result,
+        };
+        let (_, since, delays) = waiting
+            .get_or_insert_with(|| (Waiting::begin(entity), time::now(), OUTAGE_BACKOFF.delays()));
+        if time::now().saturating_duration_since(*since) >= OUTAGE_REPLY_WAIT {
+            fail_waiting_replies(entity, &error);
+        }
+        time::sleep(delays.next().unwrap_or_default()).await;
+        if entity.has_ended() {
+            return Err(error);
+        }
+    }
+}
+
+fn fail_waiting_replies(entity: &Entity, cause: &StoreError) {
+    let replies = entity.core().take_waiting_replies();
+    for reply in replies {
+        if let Output::Reply(send) = reply {
+            let error = entity
+                .named(cause)
+                .with_kind(StoreErrorKind::OutcomeUnknown);
+            contain(|| send(Err(AskFault::Store(error))));
+        }
+    }
+}

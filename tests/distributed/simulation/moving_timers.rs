@@ -1,0 +1,119 @@
+//! A grain's deadlines are kept when it moves to another node.
+
+use akt::prelude::*;
+use akt::testkit::sim::Simulation;
+use akt_tests::support::{Log, Warnings};
+
+use crate::simulation::{SECOND, seed};
+
+const KEYS: u64 = 30;
+
+macro_rules! alarm {
+    ($name:ident, [$($option:tt)*], $($hook:tt)*) => {
+        #[grain(key = u64 $($option)*)]
+        #[derive(Default)]
+        struct $name;
+
+        #[handlers]
+        impl $name {
+            $($hook)*
+
+            #[handler]
+            pub fn arm(&self, ctx: &mut Ctx<Self>) {
+                let text = format!("{} {}", stringify!($name), ctx.key());
+                ctx.timer("alarm").after(60 * SECOND, |me| me.ring(text));
+            }
+
+            #[handler]
+            pub fn arm_closure(&self, ctx: &mut Ctx<Self>) {
+                ctx.timer("closure").run_once(60 * SECOND, |_, _| ());
+            }
+
+            #[handler]
+            pub fn disarm(&self, ctx: &mut Ctx<Self>) {
+                ctx.cancel_timer("alarm");
+            }
+
+            #[handler]
+            fn ring(&self, text: String, ctx: &Ctx<Self>) {
+                ctx.system().extension::<Log>().unwrap().add(text);
+            }
+        }
+    };
+}
+
+alarm!(Plain, [],);
+alarm!(Stored, [, name = "Stored", durable],);
+alarm!(
+    Hooked,
+    [],
+    #[on(start)]
+    fn start(&self, ctx: &mut Ctx<Self>) {
+        ctx.timer("alarm")
+            .after(3600 * SECOND, |me| me.ring("hook".to_owned()));
+        ctx.timer("tick").every(3600 * SECOND, |me| me.disarm());
+    }
+);
+
+fn cluster(log: &Log) -> Simulation {
+    let log = log.clone();
+    let mut sim = Simulation::new(seed(), 3, move |_, node| {
+        let log = log.clone();
+        let node = node.system(|system| system.extension::<Log>(log));
+        node.grain::<Plain>().grain::<Stored>().grain::<Hooked>()
+    });
+    sim.start_all();
+    sim
+}
+
+fn restart_each(sim: &mut Simulation) {
+    for node in 0..3 {
+        sim.shutdown(node);
+        sim.start_all();
+        sim.run_for(3 * SECOND);
+    }
+}
+
+#[test]
+fn one_shot_timers_fire_once_and_on_time_through_a_rolling_restart() {
+    let warnings = Warnings::capture();
+    let log = Log::default();
+    let mut sim = cluster(&log);
+    let began = sim.elapsed();
+    sim.run_on(0, |node| async move {
+        for key in 0..=KEYS {
+            node.grain::<Plain>(key).arm().await.unwrap();
+            node.grain::<Stored>(key).arm().await.unwrap();
+            node.grain::<Hooked>(key).arm().await.unwrap();
+        }
+    });
+    let armed = sim.elapsed();
+    restart_each(&mut sim);
+    sim.run_on(0, |node| async move {
+        node.grain::<Plain>(KEYS).disarm().await.unwrap();
+        node.grain::<Stored>(KEYS).disarm().await.unwrap();
+        node.grain::<Hooked>(KEYS).disarm().await.unwrap();
+    });
+    sim.run_for(began + 59 * SECOND - sim.elapsed());
+    assert_eq!(log.all(), [""; 0]);
+
+    sim.run_for(armed + 61 * SECOND - sim.elapsed());
+    for kind in ["Plain", "Stored", "Hooked"] {
+        for key in 0..KEYS {
+            assert_eq!(log.count(&format!("{kind} {key}")), 1, "{kind} {key}");
+        }
+    }
+    assert_eq!(log.all().len() as u64, 3 * KEYS);
+    assert!(!warnings.take().contains("a timer did not move"));
+}
+
+#[test]
+fn timer_that_cannot_move_is_reported() {
+    let warnings = Warnings::capture();
+    let mut sim = cluster(&Log::default());
+    sim.run_on(0, |node| async move {
+        node.grain::<Plain>(1).arm_closure().await.unwrap();
+    });
+    restart_each(&mut sim);
+    assert_eq!(warnings.take().matches("a timer did not move").count(), 1);
+}

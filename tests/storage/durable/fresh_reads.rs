@@ -1,0 +1,404 @@
+//! A call to a plain durable grain sees every write that was acknowledged before it began.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use akt::testkit::sim::Simulation;
+use akt_tests::harness::{Harness, History};
+use akt_tests::support::threads;
+use porcupine_rs::{Model, Operation};
+
+use crate::durable::fixtures::*;
+use crate::durable::postgres::database;
+
+const REGISTERS: u64 = 12;
+const SECOND: Duration = Duration::from_secs(1);
+
+#[grain(key = u64, name = "fresh_reads.Register", durable)]
+#[derive(Default)]
+struct Register(u64);
+
+#[handlers]
+impl Register {
+    #[handler]
+    pub fn write(&mut self, value: u64) {
+        self.0 = value;
+    }
+
+    #[handler]
+    pub fn read(&self) -> u64 {
+        self.0
+    }
+
+    #[handler]
+    pub fn read_mutably(&mut self) -> u64 {
+        self.0
+    }
+
+    #[handler]
+    pub fn refuse(&mut self) -> Result<(), u64> {
+        Err(self.0)
+    }
+}
+
+/// A write is also recorded before it is sent, without an end.
+#[derive(Debug, Clone, Copy)]
+struct Access {
+    key: u64,
+    is_write: bool,
+    value: u64,
+    began: i64,
+    ended: i64,
+}
+
+impl Model for Access {
+    type State = u64;
+    type Op = Self;
+    type Metadata = ();
+
+    fn init() -> u64 {
+        0
+    }
+
+    fn step(state: &u64, access: &Self) -> (bool, u64) {
+        (access.is_write || access.value == *state, access.value)
+    }
+}
+
+fn is_linearizable(history: &[Access]) -> bool {
+    (0..REGISTERS).all(|key| {
+        let own: Vec<_> = history.iter().filter(|it| it.key == key).collect();
+        let has_ended = |value, is_write| {
+            let mut ended = own.iter().filter(|it| it.ended < i64::MAX);
+            ended.any(|it| it.value == value && it.is_write == is_write)
+        };
+        // A write without a reply matters only if it was read.
+        let matters = |it: &&&Access| {
+            it.ended < i64::MAX || (has_ended(it.value, false) && !has_ended(it.value, true))
+        };
+        let operation = |it: &&Access| Operation::<Access> {
+            client_id: None,
+            call_time: it.began,
+            return_time: it.ended,
+            op: **it,
+            metadata: None,
+        };
+        let operations: Vec<_> = own.iter().filter(matters).map(operation).collect();
+        porcupine_rs::check_operations(&operations)
+    })
+}
+
+/// Reads every register forever, in each way. Only a writer writes, since that would end a stale activation.
+async fn load(node: Node, is_writer: bool, now: impl Fn() -> i64, record: impl Fn(Access)) {
+    let run = async |key: u64| {
+        let register = node.grain::<Register>(key);
+        for turn in key.. {
+            tokio::time::sleep(SECOND / 5).await;
+            let began = now();
+            let is_write = is_writer && turn % 2 == 0;
+            let access = |value, ended| Access {
+                key,
+                is_write,
+                value,
+                began,
+                ended,
+            };
+            let value = if is_write {
+                let value = began.cast_unsigned();
+                record(access(value, i64::MAX));
+                register
+                    .write(value)
+                    .timeout(SECOND)
+                    .await
+                    .ok()
+                    .map(|()| value)
+            } else if turn % 3 == 0 {
+                register.read().timeout(SECOND).await.ok()
+            } else if turn % 3 == 1 {
+                register.read_mutably().timeout(SECOND).await.ok()
+            } else {
+                match register.refuse().timeout(SECOND).await {
+                    Err(AskError::Handler(value)) => Some(value),
+                    _ => None,
+                }
+            };
+            value
+                .into_iter()
+                .for_each(|value| record(access(value, now())));
+        }
+    };
+    join_all((0..REGISTERS).map(run)).await;
+}
+
+const NODES: usize = 3;
+const READER: usize = 0;
+const WRITER: usize = 1;
+
+struct Run {
+    sim: Simulation,
+    history: Arc<Mutex<Vec<Access>>>,
+    clock: Arc<AtomicI64>,
+}
+
+impl Run {
+    /// The machine after the cluster's is a cluster of its own, and is not started.
+    fn new() -> Self {
+        let seed = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ());
+        let mut sim = Simulation::new(seed, NODES + 1, |index, node| {
+            let node = node.grain::<Register>();
+            match index {
+                NODES => node.seeds(Vec::<String>::new()).exclusive_store(false),
+                _ => node.seeds(["10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"]),
+            }
+        });
+        sim.set_step(SECOND / 100);
+        (0..NODES).for_each(|node| sim.start(node));
+        sim.run_until("all have joined", |sim| {
+            let has_joined = |node: Node| node.cluster().members().len() == NODES;
+            (0..NODES).all(|node| sim.node(node).is_some_and(has_joined))
+        });
+        sim.run_for(3 * SECOND);
+        Self {
+            sim,
+            history: Arc::default(),
+            clock: Arc::new(1.into()),
+        }
+    }
+
+    fn load(&mut self, node: usize, is_writer: bool) {
+        let history = self.history.clone();
+        let clock = self.clock.clone();
+        let now = move || clock.fetch_add(1, Ordering::Relaxed);
+        let record = move |access| history.lock().unwrap().push(access);
+        self.sim
+            .spawn(node, move |node| load(node, is_writer, now, record));
+    }
+
+    /// Runs the simulation, and counts the reads and the writes that succeed meanwhile.
+    fn successes_in(&mut self, duration: Duration) -> [usize; 2] {
+        let from = self.history.lock().unwrap().len();
+        self.sim.run_for(duration);
+        let history = self.history.lock().unwrap();
+        let ended = history[from..].iter().filter(|it| it.ended < i64::MAX);
+        [false, true].map(|is_write| ended.clone().filter(|it| it.is_write == is_write).count())
+    }
+
+    fn commits_in(&mut self, duration: Duration) -> u64 {
+        let before = self.sim.store(WRITER).commits();
+        assert!(self.successes_in(duration)[0] > 0);
+        self.sim.store(WRITER).commits() - before
+    }
+
+    fn inject(&mut self, fault: &str) {
+        let sim = &mut self.sim;
+        let others = (0..NODES).filter(|node| *node != READER);
+        match fault {
+            "partition" => sim.partition(&[READER]),
+            "isolation" => {
+                sim.partition(&[READER]);
+                sim.cut_store(READER);
+            }
+            "store" => sim.cut_store(READER),
+            "outgoing" => others.for_each(|to| sim.cut(READER, to)),
+            "incoming" => others.for_each(|from| sim.cut(from, READER)),
+            "link" => {
+                sim.cut(READER, WRITER);
+                sim.cut(WRITER, READER);
+            }
+            "firewall" => others.for_each(|other| {
+                sim.reject(other, READER);
+                sim.cut(READER, other);
+            }),
+            "pause" => sim.pause(READER),
+            "stall" => sim.set_stall(READER, SECOND),
+            "loss" => {
+                sim.set_loss(0.2);
+                sim.set_delay(Duration::ZERO..SECOND / 5);
+            }
+            "crash" => sim.crash(2),
+            "kill" => sim.kill(2),
+            "shutdown" => sim.shutdown(2),
+            "second cluster" => {
+                sim.start(NODES);
+                sim.run_until("it has started", |sim| sim.node(NODES).is_some());
+                self.load(NODES, true);
+            }
+            _ => unreachable!(),
+        }
+    }
+
+    fn heal(&mut self) {
+        let sim = &mut self.sim;
+        sim.heal();
+        sim.resume(READER);
+        sim.set_stall(READER, Duration::ZERO);
+        sim.set_loss(0.0);
+        sim.set_delay(Duration::ZERO..Duration::ZERO);
+    }
+}
+
+fn check_fault(fault: &str, seconds: u32) {
+    let mut run = Run::new();
+    // The reader's clock is slow, so it relies on a promise for as long as it can.
+    run.sim.set_clock_rate(READER, 0.99);
+    run.sim.set_clock_rate(WRITER, 1.01);
+    run.load(READER, false);
+    run.load(WRITER, true);
+    run.sim.run_for(2 * SECOND);
+    run.inject(fault);
+    run.sim.run_for(seconds * SECOND);
+    run.heal();
+    run.sim.run_for(10 * SECOND);
+    let [reads, writes] = run.successes_in(5 * SECOND);
+    assert!(reads > 0 && writes > 0, "{fault}");
+    assert!(is_linearizable(&run.history.lock().unwrap()), "{fault}");
+}
+
+#[test]
+fn histories_are_linearizable_under_partitions() {
+    for fault in ["partition", "isolation", "firewall", "second cluster"] {
+        check_fault(fault, 12);
+    }
+}
+
+#[test]
+fn histories_are_linearizable_under_other_faults() {
+    let faults = [
+        "store", "outgoing", "incoming", "link", "pause", "stall", "loss", "crash", "kill",
+        "shutdown",
+    ];
+    faults.into_iter().for_each(|fault| check_fault(fault, 12));
+}
+
+#[test]
+fn histories_are_linearizable_after_the_others_have_forgotten_a_node() {
+    check_fault("isolation", 50);
+}
+
+#[test]
+fn reads_do_not_use_the_store_unless_a_host_is_missing() {
+    for fault in ["shutdown", "kill", "crash"] {
+        let mut run = Run::new();
+        run.sim.run_on(WRITER, |node| async move {
+            for key in 0..REGISTERS {
+                node.grain::<Register>(key).write(1).await.unwrap();
+            }
+        });
+        run.load(READER, false);
+        assert_eq!(run.commits_in(10 * SECOND), 0);
+        run.inject(fault);
+        run.sim
+            .run_for(if fault == "shutdown" { 3 } else { 50 } * SECOND);
+        assert_eq!(run.commits_in(10 * SECOND), 0, "{fault}");
+    }
+}
+
+#[test]
+fn reads_continue_in_an_outage_of_the_store_and_on_both_sides_of_a_partition() {
+    let mut run = Run::new();
+    run.load(READER, false);
+    run.sim.run_for(2 * SECOND);
+    let [expected, _] = run.successes_in(20 * SECOND);
+    (0..NODES).for_each(|node| run.sim.cut_store(node));
+    assert!(run.successes_in(20 * SECOND)[0] >= expected * 95 / 100);
+
+    run.heal();
+    run.sim.run_for(5 * SECOND);
+    run.inject("partition");
+    run.sim.run_for(12 * SECOND);
+    assert!(run.successes_in(20 * SECOND)[0] >= expected * 3 / 4);
+}
+
+#[test]
+fn writes_resume_within_two_seconds_of_a_kill() {
+    let mut run = Run::new();
+    run.sim.kill(2);
+    let began = run.sim.elapsed();
+    run.sim.run_on(WRITER, |node| async move {
+        let write = async |key| {
+            let register = node.grain::<Register>(key);
+            while register.write(1).timeout(SECOND / 10).await.is_err() {
+                tokio::time::sleep(SECOND / 100).await;
+            }
+        };
+        join_all((0..REGISTERS).map(write)).await;
+    });
+    let waited = run.sim.elapsed() - began;
+    assert!(waited <= 2 * SECOND, "{waited:?}");
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn serve(_: &std::path::Path) {
+    let node = Node::builder("registers").grain::<Register>();
+    let node = node.start().await.unwrap();
+    println!("ready");
+    let is_writer = std::env::var("ROLE").unwrap() == "writer";
+    let now = || std::time::UNIX_EPOCH.elapsed().unwrap().as_nanos() as i64;
+    let print = |it: Access| {
+        let Access {
+            key,
+            is_write,
+            value,
+            began,
+            ended,
+        } = it;
+        println!(
+            "access {key} {} {value} {began} {ended}",
+            u8::from(is_write)
+        );
+    };
+    load(node, is_writer, now, print).await;
+}
+
+fn accesses(history: &History, from: usize) -> impl Iterator<Item = (usize, Access)> {
+    history.lines[from..].iter().filter_map(|(node, line)| {
+        let fields = line.strip_prefix("access ")?.split(' ');
+        let fields: Vec<i64> = fields.map(|field| field.parse().unwrap()).collect();
+        let access = Access {
+            key: fields[0] as u64,
+            is_write: fields[1] == 1,
+            value: fields[2] as u64,
+            began: fields[3],
+            ended: fields[4],
+        };
+        Some((*node, access))
+    })
+}
+
+#[test]
+#[ignore = "needs PostgreSQL"]
+fn processes_are_linearizable_on_postgres() {
+    let mut harness = Harness::new(serve);
+    let url: &str = threads(1).block_on(database("fresh_reads")).leak();
+    for (node, role) in ["reader", "writer", "reader"].into_iter().enumerate() {
+        harness.env = vec![("AKT_STORE", url), ("ROLE", role)];
+        harness.start(node);
+    }
+    let served_by = |harness: &mut Harness, nodes: &[usize]| {
+        let from = harness.history.lines.len();
+        harness.until("each node reaches each register three times", |history| {
+            let is_served = |node, key| {
+                let own = accesses(history, from).filter(|(by, it)| {
+                    (*by, it.key) == (node, key) && it.is_write == (node == WRITER)
+                });
+                own.filter(|(_, it)| it.ended < i64::MAX).count() >= 3
+            };
+            let is_serving = |node: &usize| (0..REGISTERS).all(|key| is_served(*node, key));
+            nodes.iter().all(is_serving)
+        });
+    };
+    served_by(&mut harness, &[0, 1, 2]);
+    harness.partition(&[READER]);
+    served_by(&mut harness, &[0, 1, 2]);
+    harness.heal();
+    served_by(&mut harness, &[0, 1, 2]);
+    harness.pause(READER);
+    served_by(&mut harness, &[1, 2]);
+    harness.resume(READER);
+    served_by(&mut harness, &[0, 1, 2]);
+    harness.kill(2);
+    served_by(&mut harness, &[0, 1]);
+    let history: Vec<_> = accesses(&harness.history, 0).map(|(_, it)| it).collect();
+    assert!(is_linearizable(&history));
+}

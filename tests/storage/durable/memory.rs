@@ -1,0 +1,360 @@
+//! Only a crash erases a grain's memory: neither an error nor an outage of the store does.
+
+use std::collections::{HashMap, HashSet};
+use std::time::Duration;
+
+use akt::persistence::DurableMap;
+use akt_tests::support::{Latch, Warnings, eventually};
+
+use crate::durable::fixtures::*;
+
+#[grain(key = u64, name = "memory.Device", durable)]
+#[derive(Default)]
+struct Device {
+    alarms: u64,
+    limits: HashMap<u64, HashSet<u64>>,
+    notes: DurableMap<u64, u64>,
+    #[transient(keep)]
+    window: Vec<u64>,
+}
+
+#[handlers]
+impl Device {
+    #[handler]
+    pub fn reading(&mut self, value: u64, ctx: &mut Ctx<Self>) -> Result<(), String> {
+        self.window.push(value);
+        ctx.timer("silence").after(secs(10), |me| me.alarm());
+        if value == 0 {
+            self.alarms += 100;
+            return Err("late".to_owned());
+        }
+        Ok(())
+    }
+
+    #[handler]
+    pub fn alarm(&mut self) -> u64 {
+        self.alarms += 1;
+        self.alarms
+    }
+
+    #[handler]
+    pub fn remind(&self, ctx: &mut Ctx<Self>) {
+        ctx.reminder("alarm").every(secs(3600), |me| me.alarm());
+    }
+
+    #[handler]
+    pub async fn note(&mut self, key: u64) {
+        self.notes.insert(key, key).await;
+    }
+
+    #[handler]
+    pub fn set_limits(&mut self, count: u64) {
+        self.limits = (0..count).map(|key| (key, (0..9).collect())).collect();
+    }
+
+    #[handler]
+    pub fn close(&self, ctx: &mut Ctx<Self>) {
+        ctx.delete_state();
+    }
+
+    #[handler]
+    pub fn view(&self) -> (u64, Vec<u64>) {
+        (self.alarms, self.window.clone())
+    }
+
+    #[handler]
+    pub fn flood(&self, to: SinkRef, count: u64) {
+        (0..count).for_each(|_| to.take().tell().unwrap());
+    }
+}
+
+/// Its only memory is a timer.
+#[grain(key = u64, name = "memory.Seat", durable, idle = "5s")]
+#[derive(Default)]
+struct Seat {
+    is_held: bool,
+    releases: u64,
+}
+
+#[handlers]
+impl Seat {
+    #[handler]
+    pub fn hold(&mut self, seconds: u64, ctx: &mut Ctx<Self>) {
+        self.is_held = true;
+        ctx.timer("release").after(secs(seconds), |me| me.release());
+    }
+
+    #[handler]
+    pub fn poll(&self, ctx: &mut Ctx<Self>) {
+        ctx.timer("poll").every(secs(1), |me| me.releases());
+    }
+
+    #[handler]
+    pub fn release(&mut self) {
+        self.is_held = false;
+        self.releases += 1;
+    }
+
+    #[handler]
+    pub fn releases(&self) -> u64 {
+        self.releases
+    }
+}
+
+#[actor(remote)]
+struct Sink(Latch, Log);
+
+#[handlers]
+impl Sink {
+    #[handler]
+    pub async fn take(&self) {
+        self.0.wait().await;
+        self.1.add("taken");
+    }
+}
+
+async fn host(store: &MemoryStore) -> Node {
+    let builder = overlapping(store.clone()).grain::<Device>().grain::<Seat>();
+    builder.grain::<Parser>().start().await.unwrap()
+}
+
+async fn stored_alarms(store: &MemoryStore) -> u64 {
+    let copy = host(&store.backup()).await;
+    copy.grain::<Device>(1).view().await.unwrap().0
+}
+
+const FAULTS: [Fault; 5] = [
+    Fault::Down,
+    Fault::Full,
+    Fault::LostAck,
+    Fault::Stalled,
+    Fault::Unreachable,
+];
+
+#[tokio::test(start_paused = true)]
+async fn timers_and_fields_outlast_each_outage() {
+    for (fault, seconds) in FAULTS.into_iter().flat_map(|it| [(it, 14), (it, 120)]) {
+        let store = MemoryStore::new();
+        let node = host(&store).await;
+        let device = node.grain::<Device>(1);
+        let seat = node.grain::<Seat>(1);
+        device.reading(7).await.unwrap();
+        seat.hold(10).await.unwrap();
+        store.inject(fault);
+        pass(seconds).await;
+        store.heal();
+        pass(15).await;
+
+        let case = format!("{fault:?} for {seconds} s");
+        assert_eq!(device.view().await, Ok((1, vec![7])), "{case}");
+        assert_eq!(seat.releases().await, Ok(1), "{case}");
+        assert_eq!(stored_alarms(&store).await, 1, "{case}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_operation_of_the_store_is_repeated_once_it_returns() {
+    for operation in [
+        "first write",
+        "write",
+        "entry",
+        "reminder",
+        "deletion",
+        "transaction",
+    ] {
+        let store = MemoryStore::new();
+        let node = host(&store).await;
+        let device = node.grain::<Device>(1);
+        device.view().await.unwrap();
+        if operation != "first write" {
+            device.note(1).await.unwrap();
+        }
+        store.inject(Fault::Down);
+        device.reading(7).tell().unwrap();
+        match operation {
+            "entry" => device.note(2).tell().unwrap(),
+            "reminder" => device.remind().tell().unwrap(),
+            "deletion" => device.close().tell().unwrap(),
+            "transaction" => drop(node.transaction(device.alarm()).await.unwrap_err()),
+            _ => device.set_limits(3).tell().unwrap(),
+        }
+        pass(3).await;
+        store.heal();
+        pass(3).await;
+        assert_eq!(device.view().await, Ok((0, vec![7])), "{operation}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn asks_are_answered_at_once_while_a_write_waits_and_tells_still_run() {
+    let store = MemoryStore::new();
+    let node = host(&store).await;
+    let [device, reader] = [1, 2].map(|key| node.grain::<Device>(key));
+    device.alarm().await.unwrap();
+    reader.alarm().await.unwrap();
+    store.inject(Fault::Down);
+
+    let began = tokio::time::Instant::now();
+    assert_eq!(kind(device.alarm().await), OutcomeUnknown);
+    assert_eq!(kind(device.alarm().await), Unavailable);
+    assert_eq!(kind(device.view().await), Unavailable);
+    assert!(began.elapsed() < secs(3));
+    device.reading(7).tell().unwrap();
+    assert_eq!(reader.view().await, Ok((1, vec![])));
+
+    store.heal();
+    pass(3).await;
+    assert_eq!(device.view().await, Ok((2, vec![7])));
+    assert_eq!(stored_alarms(&store).await, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn write_that_waits_does_not_overwrite_a_newer_activation() {
+    for fault in [Fault::Full, Fault::LostAck] {
+        let store = MemoryStore::new();
+        let node = host(&store).await;
+        let device = node.grain::<Device>(1);
+        device.alarm().await.unwrap();
+        let rival = host(&store).await;
+        pass(5).await;
+        device.view().await.unwrap();
+        store.inject(fault);
+        device.alarm().tell().unwrap();
+        tokio::time::sleep(Duration::from_millis(10)).await;
+        store.heal();
+        let expected = rival.grain::<Device>(1).alarm().await.unwrap();
+        pass(5).await;
+        assert_eq!(stored_alarms(&store).await, expected, "{fault:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn error_and_abort_restore_only_the_stored_fields_and_the_timers() {
+    let node = host(&MemoryStore::new()).await;
+    let [device, late] = [1, 2].map(|key| node.grain::<Device>(key));
+    device.reading(7).await.unwrap();
+    pass(6).await;
+    device.reading(0).await.unwrap_err();
+    let aborted = node.transaction((device.reading(8), late.reading(0)));
+    aborted.await.unwrap_err();
+    pass(5).await;
+    assert_eq!(device.view().await, Ok((1, vec![7, 0, 8])));
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_a_change_is_written() {
+    let store = MemoryStore::new();
+    let node = host(&store).await;
+    let device = node.grain::<Device>(1);
+    let writes = async |call: akt::actor::Ask<()>| {
+        let before = store.commits();
+        call.await.unwrap();
+        store.commits() - before
+    };
+    device.set_limits(100).await.unwrap();
+    for _ in 0..2 {
+        let before = store.commits();
+        for value in [7, 0, 8] {
+            drop(device.reading(value).await);
+        }
+        assert_eq!(store.commits(), before);
+        assert_eq!(writes(device.set_limits(100).into_future()).await, 0);
+        // The next activation knows what it has loaded.
+        device.stop();
+        settle().await;
+    }
+    assert_eq!(writes(device.set_limits(99).into_future()).await, 1);
+    assert_eq!(writes(device.set_limits(100).into_future()).await, 1);
+    assert_eq!(writes(device.close().into_future()).await, 1);
+    assert_eq!(writes(device.set_limits(100).into_future()).await, 1);
+    assert_eq!(writes(device.note(1).into_future()).await, 1);
+    assert_eq!(writes(device.note(1).into_future()).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pending_timer_keeps_its_grain_active_and_an_interval_does_not() {
+    let node = host(&MemoryStore::new()).await;
+    let seat = node.grain::<Seat>(1);
+    seat.hold(600).await.unwrap();
+    node.grain::<Seat>(2).poll().await.unwrap();
+    pass(590).await;
+    assert_eq!(node.grains().count(), 1);
+    pass(30).await;
+    assert_eq!(node.grains().count(), 0);
+    assert_eq!(seat.releases().await, Ok(1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn tells_wait_for_a_full_mailbox() {
+    let node = host(&MemoryStore::new()).await;
+    let latch = Latch::default();
+    let log = Log::default();
+    let sink = node.system().spawn(Sink(latch.clone(), log.clone()));
+    let sink = sink.mailbox(Mailbox::bounded(4)).await.unwrap();
+    node.grain::<Device>(1).flood(sink, 500).tell().unwrap();
+    pass(5).await;
+    latch.open(500);
+    eventually("all are handled", async || log.count("taken") == 500).await;
+}
+
+#[message(codec = json)]
+#[derive(Default, serde::Serialize, serde::Deserialize)]
+struct Pattern {
+    text: String,
+    #[serde(skip)]
+    is_compiled: bool,
+}
+
+/// Its start hook fills a cache inside a stored field, which the compiler cannot see.
+#[grain(key = u64, name = "memory.Parser", durable)]
+#[derive(Default)]
+struct Parser(Pattern);
+
+#[handlers]
+impl Parser {
+    #[on(start)]
+    fn start(&mut self) {
+        self.0.is_compiled = true;
+    }
+
+    #[handler]
+    pub fn refuse(&mut self, text: String) -> Result<(), ()> {
+        self.0.text = text;
+        Err(())
+    }
+
+    #[handler]
+    pub fn view(&self, ctx: &Ctx<Self>) -> (bool, u32) {
+        (self.0.is_compiled && self.0.text.is_empty(), ctx.restarts())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn skipped_data_is_filled_again_only_if_its_value_was_restored() {
+    let warnings = Warnings::capture();
+    let node = host(&MemoryStore::new()).await;
+    let parser = node.grain::<Parser>(1);
+    parser.refuse(String::new()).await.unwrap_err();
+    assert_eq!(parser.view().await, Ok((true, 0)));
+    parser.refuse("a".to_owned()).await.unwrap_err();
+    assert_eq!(parser.view().await, Ok((true, 1)));
+    assert!(warnings.take().contains("#[on(abort)]"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn golden_record_keeps_its_grain_alive() {
+    let store = MemoryStore::new();
+    let node = host(&store).await;
+    node.grains().keep_alive::<Seat>(&1, true).await.unwrap();
+    node.shutdown().await;
+
+    let key = akt::wire::KeyBytes::of(&1_u64).unwrap();
+    let seat = akt::persistence::store::EntityId::new("memory.Seat", key.as_slice().to_vec());
+    let record = store.scan(&seat, b"r", b"s", 9).await.unwrap().remove(0);
+    let bytes = [&record.name, &record.due.unwrap().to_be_bytes()[..], &record.data].concat();
+    assert_eq!(crate::durable::repeats::golden("kept-alive-1.bin", &bytes), bytes);
+
+    let node = host(&store).await;
+    pass(60).await;
+    assert_eq!(node.grains().count(), 1);
+}
