@@ -134,7 +134,11 @@ impl Fleet {
             return;
         };
         for (key, readings) in (0..).zip(&mut self.readings) {
-            let owner = node.grains().explain::<Device>(&key).ok().and_then(|it| it.owner);
+            let owner = node
+                .grains()
+                .explain::<Device>(&key)
+                .ok()
+                .and_then(|it| it.owner);
             if owner.is_some_and(|owner| owner.addr == addr) {
                 readings.truncate(readings.len() / WINDOW * WINDOW);
             }
@@ -156,7 +160,10 @@ fn main() {
         fleet.sim.shutdown(node);
         fleet.sim.start_all();
     }
-    println!("rolling restart: {} of {DEVICES} devices are exact", fleet.count_exact());
+    println!(
+        "rolling restart: {} of {DEVICES} devices are exact",
+        fleet.count_exact()
+    );
 
     // The windows fill and the alarms are due while no write succeeds.
     fleet.send_readings(0);
@@ -164,7 +171,10 @@ fn main() {
     (0..4).for_each(|_| fleet.send_readings(0));
     fleet.sim.run_for(2 * SILENCE);
     fleet.sim.heal();
-    println!("outage of the store: {} of {DEVICES} devices are exact", fleet.count_exact());
+    println!(
+        "outage of the store: {} of {DEVICES} devices are exact",
+        fleet.count_exact()
+    );
 
     (0..4).for_each(|_| fleet.send_readings(0));
     fleet.forget_windows_on(1);

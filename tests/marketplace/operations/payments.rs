@@ -64,7 +64,12 @@ pub async fn keyed_call(user: &mut User) -> Checked<Outcome> {
     audit_read(user).await?;
     post().await?;
     let wallet = user.keys.wallet;
-    user.world.facts().receipts.entry(wallet).or_default().push(user.op);
+    user.world
+        .facts()
+        .receipts
+        .entry(wallet)
+        .or_default()
+        .push(user.op);
     if let Some(delay) = repeat {
         pass(delay).await;
         post().await?;
@@ -82,7 +87,11 @@ async fn audit_read(user: &User) -> Checked {
     let missing = acknowledged.into_iter().find(|op| {
         entries.iter().all(|entry| entry.op != *op) && !user.world.is_marked(Mark::Lost(*op))
     });
-    ensure(missing.is_none(), "a read sees every acknowledged write", missing)
+    ensure(
+        missing.is_none(),
+        "a read sees every acknowledged write",
+        missing,
+    )
 }
 
 fn note_bank_reply(user: &User, is_reviewed: bool) {

@@ -318,8 +318,9 @@ fn writes_resume_within_two_seconds_of_a_kill() {
     run.sim.run_on(WRITER, |node| async move {
         let write = async |key| {
             let register = node.grain::<Register>(key);
+            let mut attempts = tokio::time::interval(SECOND / 100);
             while register.write(1).timeout(SECOND / 10).await.is_err() {
-                tokio::time::sleep(SECOND / 100).await;
+                attempts.tick().await;
             }
         };
         join_all((0..REGISTERS).map(write)).await;

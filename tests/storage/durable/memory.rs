@@ -290,7 +290,7 @@ async fn tells_wait_for_a_full_mailbox() {
     let latch = Latch::default();
     let log = Log::default();
     let sink = node.system().spawn(Sink(latch.clone(), log.clone()));
-    let sink = sink.mailbox(Mailbox::bounded(4)).await.unwrap();
+    let sink = sink.mailbox(MailboxKind::bounded(4)).await.unwrap();
     node.grain::<Device>(1).flood(sink, 500).tell().unwrap();
     pass(5).await;
     latch.open(500);
@@ -351,8 +351,16 @@ async fn golden_record_keeps_its_grain_alive() {
     let key = akt::wire::KeyBytes::of(&1_u64).unwrap();
     let seat = akt::persistence::store::EntityId::new("memory.Seat", key.as_slice().to_vec());
     let record = store.scan(&seat, b"r", b"s", 9).await.unwrap().remove(0);
-    let bytes = [&record.name, &record.due.unwrap().to_be_bytes()[..], &record.data].concat();
-    assert_eq!(crate::durable::repeats::golden("kept-alive-1.bin", &bytes), bytes);
+    let bytes = [
+        &record.name,
+        &record.due.unwrap().to_be_bytes()[..],
+        &record.data,
+    ]
+    .concat();
+    assert_eq!(
+        crate::durable::repeats::golden("kept-alive-1.bin", &bytes),
+        bytes
+    );
 
     let node = host(&store).await;
     pass(60).await;

@@ -255,7 +255,7 @@ async fn keep_asking(service: Arc<Service>, remote: Remote, kinds: Vec<KindId>) 
                 }
                 match interval {
                     Some(interval) => {
-                        drop(time::within(interval, ledger.has_new_rival.notified()).await)
+                        time::within(interval, ledger.has_new_rival.notified()).await;
                     }
                     None => std::future::pending().await,
                 }
