@@ -229,14 +229,15 @@ fn busy_grains_and_singletons_stay() {
         script(node, 4, |ctx| drop(ctx.spawn(Idler).start().unwrap())).await;
         script(node, 5, |ctx| ctx.pause_passivation()).await;
         script(node, 6, |ctx| ctx.timer("t").after(HOUR, |me| me.add())).await;
-        add(node, 7).await;
+        script(node, 7, |ctx| ctx.timer("t").every(HOUR, |me| me.add())).await;
+        add(node, 8).await;
         pass(20 * SECOND).await;
-        assert_eq!(active(node), [0, 1, 2, 3, 4, 5]);
+        assert_eq!(active(node), [0, 1, 2, 3, 4, 5, 6]);
         assert_eq!(evictions(node, "max_active"), 2.0);
 
         script(node, 5, |ctx| ctx.resume_passivation()).await;
         pass(20 * SECOND).await;
-        assert_eq!(active(node), [0, 1, 2, 3, 4]);
+        assert_eq!(active(node), [0, 1, 2, 3, 4, 6]);
     });
 }
 

@@ -7,6 +7,7 @@ use akt::cluster::JoinError;
 use akt::grain::GrainKind;
 use akt::node::NodeError;
 use akt::persistence::MemoryStore;
+use akt::prelude::*;
 use akt::remote::Identity;
 use akt::testkit::sim::Simulation;
 use akt_tests::support::{Log, Warnings, eventually};
@@ -126,6 +127,13 @@ fn crashed_voter_restarts_at_a_new_address() {
     assert!(!warnings.take().contains("data directory"));
 }
 
+#[grain(key = u64, name = "test.Volatile")]
+#[derive(Default)]
+struct Volatile;
+
+#[handlers]
+impl Volatile {}
+
 #[test]
 fn kept_grains_and_names_without_a_directory_are_reported_once() {
     let warnings = Warnings::capture();
@@ -133,7 +141,7 @@ fn kept_grains_and_names_without_a_directory_are_reported_once() {
     for has_disk in [false, true] {
         let mut sim = Simulation::new(seed(), 1, move |index, node| {
             let node = workers(Log::default())(index, node)
-                .grain_kind(GrainKind::<Counter>::default().allow_keep_alive());
+                .grain_kind(GrainKind::<Volatile>::default().allow_keep_alive());
             if has_disk {
                 node.data_dir("data")
             } else {
@@ -144,7 +152,7 @@ fn kept_grains_and_names_without_a_directory_are_reported_once() {
         for is_kept in [true, false] {
             sim.run_on(0, move |node| async move {
                 node.grains()
-                    .keep_alive::<Counter>(&1, is_kept)
+                    .keep_alive::<Volatile>(&1, is_kept)
                     .await
                     .unwrap();
             });

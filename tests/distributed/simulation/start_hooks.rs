@@ -515,7 +515,7 @@ fn check(end: End) {
     scenario.assert_each_announcement_arrives_once();
 
     for thing in &scenario.things {
-        let stays = end == End::Passivation && thing.prevents_passivation();
+        let stays = end == End::Abort || (end == End::Passivation && thing.prevents_passivation());
         let was_replaced = scenario.tally.of(*thing).starts > 1;
         assert_eq!(was_replaced, !stays, "{thing:?}, {end:?}");
     }
@@ -624,7 +624,7 @@ fn frequent_aborts_neither_delay_nor_repeat_ticks() {
             }
         });
         let counts = tally.of(thing);
-        assert!(counts.starts > 50, "{thing:?}: {counts:?}");
+        assert_eq!(counts.starts, 1, "{thing:?}");
         assert!((9..=11).contains(&counts.messages), "{thing:?}: {counts:?}");
     }
 }
@@ -642,7 +642,7 @@ fn abort_drops_only_the_stream_that_its_handler_attached() {
         owner.touch().await.unwrap();
     });
     sim.run_for(3 * SECOND + SECOND / 2);
-    assert_eq!(tally.of(Thing::Timer).starts, 3);
+    assert_eq!(tally.of(Thing::Timer).starts, 1);
     let stream = tally.of(Thing::Stream);
     assert_eq!((stream.live, stream.messages), (1, 3));
 }

@@ -9,12 +9,14 @@ use super::record_kind::RecordKind;
 use super::stored_call::StoredCall;
 use crate::actor::StoreError;
 use crate::persistence::store::{EntityId, Record};
-use crate::wire::MethodId;
+use crate::wire::Arguments;
 
 /// The last second of the year 9999, in Unix milliseconds.
 pub(crate) const NEVER_DUE: u64 = 253_402_300_799_000;
 
-const METHOD: MethodId = MethodId::of("akt.residence");
+/// Only the record's name is ever read. Its data is a valid call, for the code that handles all reminders alike.
+const METHOD: &str = "akt.residence";
+static ARGUMENTS: Arguments = Arguments::new(&["is_kept_alive"]);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Residence {
@@ -44,7 +46,7 @@ impl Residence {
         Ok(Record {
             entity,
             name: self.name(),
-            data: StoredCall::new(METHOD, Bytes::new()).encode()?,
+            data: StoredCall::named(METHOD, &ARGUMENTS, &(self == Self::KeptAlive,))?.encode()?,
             due: Some(NEVER_DUE),
         })
     }
