@@ -285,7 +285,6 @@ fn subscriptions_follow_the_grain() {
     let first = owner(&mut sim);
     let mut count = 0;
     let mut check = |sim: &mut Simulation, text: &'static str| {
-        expect(sim, &seen.tokens, "gap");
         sim.run_for(SECOND * 5);
         assert!(post(sim, text));
         count += 1;
@@ -300,8 +299,118 @@ fn subscriptions_follow_the_grain() {
     let current = owner(&mut sim);
     assert!(post(&mut sim, "after a shutdown"));
     expect(&mut sim, &seen.tokens, "after a shutdown");
+    assert_eq!(seen.tokens.count("gap"), 0);
     sim.crash(current);
+    expect(&mut sim, &seen.tokens, "gap");
     check(&mut sim, "after a crash");
+}
+
+const MOVING_KEYS: u64 = 12;
+
+/// Starts four nodes, and subscribes node 0, which hosts nothing, to rooms and to scores.
+fn subscribe_to_many() -> (Simulation, Vec<Broadcasts<Token>>) {
+    let mut sim = Simulation::new(seed(), 4, |index, node| match index {
+        // A paced renewal would take a second for each grain.
+        0 => node.grains(|grains| grains.reactivation_rate(1)),
+        _ => node.grain::<Room>().grain::<Score>(),
+    });
+    sim.start_all();
+    sim.run_for(SECOND * 2);
+    let all = sim.run_on(0, |node| async move {
+        let mut all = Vec::new();
+        for key in 0..MOVING_KEYS {
+            let room = Broadcasts::subscribe(&node.grain::<Room>(key));
+            let score = Broadcasts::subscribe(&node.grain::<Score>(key));
+            all.extend([room.await.unwrap(), score.await.unwrap()]);
+        }
+        all
+    });
+    (sim, all)
+}
+
+fn read_all(sim: &mut Simulation, all: Vec<Broadcasts<Token>>) -> Vec<Log> {
+    let read = |tokens: Broadcasts<Token>| {
+        let log = Log::default();
+        let recording = record(tokens.map(|item| item.map(text)), log.clone());
+        let _task = sim.spawn(0, |_| recording);
+        log
+    };
+    all.into_iter().map(read).collect()
+}
+
+async fn broadcast_everywhere(node: &Node, number: u64) {
+    let each = (0..MOVING_KEYS).map(|key| async move {
+        node.grain::<Room>(key)
+            .post(number.to_string())
+            .await
+            .unwrap();
+        assert_eq!(
+            node.grain::<Score>(key).say(number.to_string()).await,
+            Ok(true)
+        );
+    });
+    futures_util::future::join_all(each).await;
+}
+
+fn assert_all_received(logs: &[Log], count: u64) {
+    let expected: Vec<_> = (0..count).map(|number| number.to_string()).collect();
+    for log in logs {
+        assert_eq!(log.all(), expected);
+    }
+}
+
+#[test]
+fn rolling_restart_loses_no_broadcast() {
+    let (mut sim, all) = subscribe_to_many();
+    let logs = read_all(&mut sim, all);
+    let control = Log::default();
+    let orders = control.clone();
+    let sender = sim.spawn(0, |node| async move {
+        let mut count = 0;
+        while orders.count("stop") == 0 {
+            broadcast_everywhere(&node, count).await;
+            count += 1;
+            tokio::time::sleep(SECOND / 10).await;
+        }
+        count
+    });
+    for node in [1, 2] {
+        sim.shutdown(node);
+        sim.start(node);
+        sim.run_for(SECOND * 3);
+    }
+    control.add("stop");
+    let count = sim.join(sender).unwrap();
+    sim.run_for(SECOND / 2);
+    assert_all_received(&logs, count);
+}
+
+/// The grains are passivated before the first move, and move again before their subscribers have followed.
+#[test]
+fn broadcasts_wait_for_a_late_subscriber_for_a_minute() {
+    for is_too_late in [false, true] {
+        let (mut sim, all) = subscribe_to_many();
+        sim.run_for(SECOND * 5);
+        for (number, node) in [1, 2].into_iter().enumerate() {
+            sim.shutdown(node);
+            sim.run_on(0, move |node| async move {
+                broadcast_everywhere(&node, number as u64).await;
+            });
+        }
+        if is_too_late {
+            sim.run_for(SECOND * 61);
+        }
+        let logs = read_all(&mut sim, all);
+        sim.run_for(SECOND);
+        if is_too_late {
+            let complete = logs.iter().filter(|log| log.count("gap") == 0);
+            let complete: Vec<_> = complete.cloned().collect();
+            assert!(complete.len() < logs.len());
+            assert_all_received(&complete, 2);
+        } else {
+            assert_all_received(&logs, 2);
+        }
+    }
 }
 
 #[test]

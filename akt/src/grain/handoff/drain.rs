@@ -23,6 +23,7 @@ const KILL_WAIT: Duration = Duration::from_millis(500);
 pub(in crate::grain) async fn drain(service: &Service) {
     time::within(GRACE, service.firing.closed()).await;
     drain_grains(service).await;
+    crate::grain::live::announce_moves(service.coordinator().cluster.system()).await;
     service.directory.leave().await;
     // The last host of a kind keeps its lease for the stop hooks.
     if !service.entries().any(|entry| entry.is_strict()) {

@@ -58,6 +58,7 @@ mod resolve;
 mod round;
 mod server;
 mod strict;
+mod subscribers;
 #[cfg(test)]
 #[cfg(feature = "full")]
 mod tests;
@@ -71,3 +72,4 @@ pub(super) use resolve::{flush_forwarded, resolve};
 pub(super) use round::{monitor, run_rounds};
 pub(super) use server::serve;
 pub(super) use strict::{follow_placement, keep_lease};
+pub(super) use subscribers::transfer_subscribers;

@@ -96,11 +96,12 @@ async fn run_epoch(service: &Service, view: &View) {
             // The calls that other nodes routed by older views have arrived, so a drain handles them.
             outgoing.begin(service, view).await;
         }
-        let is_clean = outgoing.advance(&coordinator.hosting);
+        let was_clean = coordinator.progress.borrow().clean_epoch == view.epoch;
+        let is_clean = outgoing.advance(&coordinator.hosting)
+            && (was_clean || super::subscribers::have_all_left(service));
         if is_clean {
             // Other nodes stop claiming once every node reports this. It stays true for the epoch,
             // because `admit` activates only the grains that this node owns.
-            let was_clean = coordinator.progress.borrow().clean_epoch == view.epoch;
             debug_assert!(
                 was_clean || runs_only_own_grains(service, view),
                 "a clean node runs no grain that another may activate without a claim"

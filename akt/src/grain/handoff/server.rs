@@ -42,6 +42,20 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
             }
             respond(call, &done_if(agrees));
         }
+        Request::Subscribers {
+            digest,
+            kind,
+            key,
+            subscriptions,
+        } => {
+            // As above, no newer view is reported until the subscriptions are registered.
+            let view = service.coordinator().view();
+            let agrees = view.layout.digest == digest;
+            if agrees && let Some(host) = service.any_host(kind) {
+                crate::grain::live::receive_moved(&host, &key, &subscriptions);
+            }
+            respond(call, &done_if(agrees));
+        }
         Request::Store => respond(call, &service.describe_store()),
         Request::MigratedTypes => {
             let kinds = service.coordinator().hosting.migrated.clone();
@@ -133,6 +147,7 @@ async fn claim(service: &Service, from: NodeId, digest: u64, kind: KindId, key: 
             entry.move_out(StopKind::Drain);
             entry.removed().await;
         }
+        super::subscribers::have_left(service, kind, key).await;
         // The forwarded calls must reach the new owner before it activates the grain.
         coordinator.flush(from, Some((kind, key))).await
     };

@@ -83,7 +83,7 @@ fn send(grain: &Base, name: &'static str, value: &[u8]) -> Result<(), SendFault>
 pub enum Received<T> {
     /// The next value.
     Value(T),
-    /// Values may have been missed, because the grain moved, a node failed or the reader was too slow.
+    /// Values may have been missed, because a node or a connection failed, or the reader was too slow.
     Gap,
 }
 

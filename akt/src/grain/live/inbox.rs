@@ -10,8 +10,8 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::proto::{Ending, SubscriptionId};
 
-const QUEUE_VALUES: usize = 1024;
-const QUEUE_BYTES: usize = 1 << 20;
+pub(super) const QUEUE_VALUES: usize = 1024;
+pub(super) const QUEUE_BYTES: usize = 1 << 20;
 /// The capacity that an empty queue keeps.
 const IDLE_CAPACITY: usize = 16;
 
@@ -22,6 +22,16 @@ pub(crate) struct Payload {
     /// Set by the first socket that sends the value.
     #[cfg(feature = "http")]
     pub(crate) json: std::sync::OnceLock<Option<Bytes>>,
+}
+
+impl Payload {
+    pub(super) fn new(bytes: Bytes) -> Arc<Self> {
+        Arc::new(Self {
+            bytes,
+            #[cfg(feature = "http")]
+            json: std::sync::OnceLock::new(),
+        })
+    }
 }
 
 pub(crate) enum Notice {
@@ -47,6 +57,8 @@ struct State {
     bytes: usize,
     has_changed: bool,
     has_overflowed: bool,
+    /// It continues an earlier subscription without a gap.
+    is_resumed: bool,
     waker: Option<Waker>,
 }
 
@@ -58,6 +70,7 @@ impl Inbox {
             bytes: 0,
             has_changed: false,
             has_overflowed: false,
+            is_resumed: false,
             waker: None,
         }))
     }
@@ -74,11 +87,12 @@ impl Inbox {
     }
 
     /// Returns `false` if the subscriber has gone.
-    pub(super) fn open(&self, link: &UnboundedSender<SubscriptionId>) -> bool {
+    pub(super) fn open(&self, link: &UnboundedSender<SubscriptionId>, is_resumed: bool) -> bool {
         self.update(|state| {
             let is_awaited = matches!(state.phase, Phase::Opening);
             if is_awaited {
                 state.phase = Phase::Open(link.clone());
+                state.is_resumed = is_resumed;
             }
             is_awaited
         })
@@ -88,8 +102,15 @@ impl Inbox {
         self.update(|state| state.phase = Phase::Closed(ending));
     }
 
-    pub(super) fn is_deleted(&self) -> bool {
-        matches!(self.0.lock().phase, Phase::Closed(Ending::Deleted))
+    pub(super) fn ending(&self) -> Option<Ending> {
+        match self.0.lock().phase {
+            Phase::Closed(ending) => Some(ending),
+            Phase::Opening | Phase::Open(_) => None,
+        }
+    }
+
+    pub(super) fn is_resumed(&self) -> bool {
+        self.0.lock().is_resumed
     }
 
     pub(super) fn unsubscribe(&self, id: SubscriptionId) {

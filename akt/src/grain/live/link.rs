@@ -90,13 +90,16 @@ impl Links {
 /// One subscription at the grain's node. Dropping it unsubscribes.
 pub(super) struct Registration {
     links: Arc<Links>,
-    id: SubscriptionId,
+    pub(super) id: SubscriptionId,
     pub(super) inbox: Arc<Inbox>,
 }
 
 impl Registration {
     /// Makes one attempt to subscribe.
-    pub(super) async fn open(target: &Target) -> Result<Self, AskFault> {
+    pub(super) async fn open(
+        target: &Target,
+        resumes: Option<SubscriptionId>,
+    ) -> Result<Self, AskFault> {
         let via = Via::of(&target.system)?;
         let links = Links::of(&target.system, via.node());
         let id = SubscriptionId(links.next_id.fetch_add(1, Ordering::Relaxed));
@@ -107,6 +110,7 @@ impl Registration {
             id,
             method: target.method.to_string(),
             is_renewal: target.has_subscribed,
+            resumes,
         };
         let registration = Self { links, id, inbox };
 
@@ -220,12 +224,11 @@ impl Link {
 
     fn apply(&mut self, event: Event) {
         match event {
-            Event::Opened { feed, id } => {
-                let inbox = self.links.opening.lock().remove(&id);
-                if let Some(inbox) = inbox.filter(|inbox| inbox.open(&self.unsubscribe)) {
-                    self.feeds.entry(feed).or_default().insert(id, inbox);
-                } else {
-                    let _ = self.unsubscribe.send(id);
+            Event::Opened { feed, id } => self.open(feed, id, false),
+            Event::Resumed { feed, id } => self.open(feed, id, true),
+            Event::Missed { feed, id, value } => {
+                if let Some(inbox) = self.feeds.get(&feed).and_then(|inboxes| inboxes.get(&id)) {
+                    inbox.push(&Payload::new(value));
                 }
             }
             Event::Closed { feed, id, ending } => {
@@ -239,13 +242,18 @@ impl Link {
             }
             Event::Changed { feed } => self.inboxes(feed).for_each(|inbox| inbox.note_change()),
             Event::Broadcast { feed, value } => {
-                let payload = Arc::new(Payload {
-                    bytes: value,
-                    #[cfg(feature = "http")]
-                    json: std::sync::OnceLock::new(),
-                });
+                let payload = Payload::new(value);
                 self.inboxes(feed).for_each(|inbox| inbox.push(&payload));
             }
+        }
+    }
+
+    fn open(&mut self, feed: FeedId, id: SubscriptionId, is_resumed: bool) {
+        let inbox = self.links.opening.lock().remove(&id);
+        if let Some(inbox) = inbox.filter(|inbox| inbox.open(&self.unsubscribe, is_resumed)) {
+            self.feeds.entry(feed).or_default().insert(id, inbox);
+        } else {
+            let _ = self.unsubscribe.send(id);
         }
     }
 

@@ -14,12 +14,15 @@
 //!    or a refusal by the call hook. Its holder subscribes again, and only that attempt can fail it.
 //!    So a refusal in a step that is later aborted ends nothing. Only the subscriptions to a deleted
 //!    grain end without such an attempt.
-//! 4. A view reads after it has subscribed and after each notice, with a call to its handler.
+//! 4. In a graceful move, the old owner [tells the new one](missed) of the subscriptions to broadcasts that it
+//!    has closed, before the grain can start there. The new owner keeps the broadcasts until each is renewed.
+//! 5. A view reads after it has subscribed and after each notice, with a call to its handler.
 //!    Such a read has the kind `ViewRead`, so that the grain's cell can tell it from other calls.
 
 mod broadcast;
 mod inbox;
 mod link;
+mod missed;
 mod pacing;
 mod proto;
 #[cfg(feature = "persistence")]
@@ -35,8 +38,8 @@ pub(crate) use inbox::{Notice, Payload};
 pub(crate) use proto::broadcast_method;
 pub(super) use proto::is_from_earlier_subscriber;
 pub(super) use proto::subscribed_method;
-pub(super) use registry::{Registry, subscribe};
-pub(super) use session::serve;
+pub(super) use registry::{Registry, receive_moved, subscribe};
+pub(super) use session::{announce_moves, serve};
 #[cfg(feature = "http")]
 pub(crate) use subscription::Reader;
 pub(crate) use subscription::{Subscription, view};

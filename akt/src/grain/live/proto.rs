@@ -45,6 +45,9 @@ pub(super) struct Subscribe {
     /// The subscriber has reached the grain before.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_renewal: bool,
+    /// The subscription that this one continues, which was closed as [`Ending::Moved`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) resumes: Option<SubscriptionId>,
 }
 
 impl Subscribe {
@@ -72,12 +75,14 @@ pub(crate) fn broadcast_method(name: &str) -> String {
 }
 
 /// Why a subscription was closed.
-#[derive(Clone, Copy, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum Ending {
     /// Its holder subscribes again.
     Interrupted,
     /// The grain's stored data is gone.
     Deleted,
+    /// Its holder has been sent every broadcast, and can resume at the grain's next owner.
+    Moved,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -85,6 +90,17 @@ pub(super) enum Event {
     Opened {
         feed: FeedId,
         id: SubscriptionId,
+    },
+    /// Opens a subscription that continues an earlier one without a gap.
+    Resumed {
+        feed: FeedId,
+        id: SubscriptionId,
+    },
+    /// A broadcast that only this resumed subscription has yet to get.
+    Missed {
+        feed: FeedId,
+        id: SubscriptionId,
+        value: Bytes,
     },
     Closed {
         feed: FeedId,
@@ -186,6 +202,7 @@ mod tests {
                 id,
                 method: broadcast_method("token"),
                 is_renewal: false,
+                resumes: None,
             },
             poll: PollSession {
                 session,

@@ -9,8 +9,9 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+use super::missed::Missed;
 use super::proto::{BROADCAST_PREFIX, Ending, Event, FeedId, Subscribe, SubscriptionId};
-use super::session::{Session, Sessions};
+use super::session::{Incidents, Session, Sessions};
 use crate::actor::cell::services::Owner;
 use crate::actor::cell::subscribers::{Permits, Subscribers};
 use crate::actor::step::output::Output;
@@ -20,6 +21,7 @@ use crate::base::time;
 use crate::dispatch::task;
 use crate::grain::directory::entry::Entry;
 use crate::grain::directory::host::Host;
+use crate::grain::handoff::transfer_subscribers;
 use crate::grain::subscription::moved::new_owner;
 use crate::remote::cbor;
 use crate::wire::KeyBytes;
@@ -51,11 +53,21 @@ impl Registry {
         self.grains.lock().get(key).cloned()
     }
 
+    /// Returns `true` if the grain has subscriptions here, which includes those that are to be resumed.
+    pub(in crate::grain) fn contains(&self, key: &[u8]) -> bool {
+        self.find(&KeyBytes::unchecked(key)).is_some()
+    }
+
+    /// Returns the keys of the grains that have subscriptions here.
+    pub(in crate::grain) fn keys(&self) -> Vec<KeyBytes> {
+        self.grains.lock().keys().cloned().collect()
+    }
+
     /// Removes the grain and returns `true`, unless it has subscriptions.
     fn retire(&self, key: &KeyBytes, feeds: &Feeds) -> bool {
         let mut grains = self.grains.lock();
         let mut state = feeds.state.lock();
-        state.is_retired = state.feeds.is_empty();
+        state.is_retired = state.feeds.is_empty() && state.missed.is_none();
         if state.is_retired {
             grains.remove(key);
         }
@@ -67,12 +79,17 @@ impl Registry {
 pub(in crate::grain) fn subscribe(entry: &Entry, mut call: InboundCall, permits: Permits<'_>) {
     let admitted = admit(entry, &call, permits);
     let finish = move |verdict: Result<(), AskFault>| {
-        let Admitted { feeds, session, id } = match admitted {
+        let Admitted {
+            feeds,
+            session,
+            id,
+            resumes,
+        } = match admitted {
             Ok(admitted) => admitted,
             // A refusal holds only if the state that the hook saw is committed.
             Err(refusal) => return call.refuse(verdict.err().unwrap_or(refusal)),
         };
-        if let Err(fault) = verdict.and_then(|()| feeds.confirm(&session, id)) {
+        if let Err(fault) = verdict.and_then(|()| feeds.confirm(&session, id, resumes)) {
             feeds.close(&session, id);
             call.refuse(fault);
         } else if let Some(sink) = call.sink.take() {
@@ -92,6 +109,7 @@ struct Admitted {
     feeds: Arc<Feeds>,
     session: Arc<Session>,
     id: SubscriptionId,
+    resumes: Option<SubscriptionId>,
 }
 
 /// Adds the subscription before the commit, so that the following steps check it too.
@@ -127,19 +145,9 @@ fn admit(entry: &Entry, call: &InboundCall, permits: Permits<'_>) -> Result<Admi
 
     let system = host.router.system();
     let session = Sessions::of(system).open(&host.router.coordinator, &peer, &request);
-    let key = entry.bytes();
-    host.live.was_used.store(true, Ordering::Release);
-    let mut grains = host.live.grains.lock();
-    let feeds = grains.get(&key).cloned().unwrap_or_default();
-    feeds.add(&session, request.id, info)?;
-    let is_first = grains.insert(key.clone(), Arc::clone(&feeds)).is_none();
-    drop(grains);
-    if is_first {
-        task::spawn_on(
-            system.runtime(),
-            monitor(Arc::clone(&host), key, Arc::clone(&feeds)),
-        );
-    }
+    let feeds = add_to_grain(&host, entry.bytes(), |feeds| {
+        feeds.add(&session, request.id, info)
+    })?;
     // A repair marks the activation before it closes subscriptions, so it cannot miss this one.
     if entry.is_stale() {
         feeds.close(&session, request.id);
@@ -148,7 +156,42 @@ fn admit(entry: &Entry, call: &InboundCall, permits: Permits<'_>) -> Result<Admi
         feeds,
         session,
         id: request.id,
+        resumes: request.resumes,
     })
+}
+
+/// Calls `add` with the grain's feeds, and registers them if they are new.
+fn add_to_grain(
+    host: &Arc<Host>,
+    key: KeyBytes,
+    add: impl FnOnce(&Arc<Feeds>) -> Result<(), SendFault>,
+) -> Result<Arc<Feeds>, SendFault> {
+    host.live.was_used.store(true, Ordering::Release);
+    let mut grains = host.live.grains.lock();
+    let feeds = grains.get(&key).cloned().unwrap_or_default();
+    add(&feeds)?;
+    let is_first = grains.insert(key.clone(), Arc::clone(&feeds)).is_none();
+    drop(grains);
+    if is_first {
+        let monitoring = monitor(Arc::clone(host), key, Arc::clone(&feeds));
+        task::spawn_on(host.router.system().runtime(), monitoring);
+    }
+    Ok(feeds)
+}
+
+/// Accepts the subscriptions that the grain's previous owner has closed, and keeps broadcasts for them.
+pub(in crate::grain) fn receive_moved(host: &Arc<Host>, key: &[u8], subscriptions: &[u8]) {
+    // After a partition, the grain can be active here already, and may have broadcast.
+    let entry = host.entry(key);
+    if entry.is_some_and(|entry| entry.activation().is_some()) {
+        return;
+    }
+    let missed = Missed::decode(subscriptions, Incidents::of(&host.router.coordinator));
+    drop(add_to_grain(host, KeyBytes::unchecked(key), |feeds| {
+        feeds.state.lock().missed = missed.map(Box::new);
+        feeds.changed.notify_one();
+        Ok(())
+    }));
 }
 
 /// Closes the grain's subscriptions when it has moved, and removes it when it has none.
@@ -157,10 +200,21 @@ async fn monitor(host: Arc<Host>, key: KeyBytes, feeds: Arc<Feeds>) {
     while !host.live.retire(&key, &feeds) {
         tokio::select! {
             biased;
-            () = feeds.emptied.notified() => {}
-            _ = new_owner(&host, key.as_slice()) => feeds.close_all(),
+            () = feeds.changed.notified() => {}
+            _ = new_owner(&host, key.as_slice()) => Box::pin(hand_over(&host, &key, &feeds)).await,
+            () = feeds.missed_expired() => feeds.state.lock().missed = None,
             () = &mut presence => {}
         }
+    }
+}
+
+/// The grain cannot start on its new owner until this has ended, and its feeds are retired.
+async fn hand_over(host: &Host, key: &KeyBytes, feeds: &Feeds) {
+    let Some(subscriptions) = feeds.close_for_move(Incidents::of(&host.router.coordinator)) else {
+        return;
+    };
+    if transfer_subscribers(host, key.as_slice(), subscriptions).await {
+        feeds.state.lock().missed = None;
     }
 }
 
@@ -168,7 +222,8 @@ async fn monitor(host: Arc<Host>, key: KeyBytes, feeds: Arc<Feeds>) {
 #[derive(Default)]
 pub(super) struct Feeds {
     state: Mutex<State>,
-    emptied: Notify,
+    /// The feeds may have become empty, or have a new deadline.
+    changed: Notify,
     presence_changed: Notify,
     held: Mutex<Vec<HeldBroadcast>>,
 }
@@ -183,6 +238,8 @@ struct HeldBroadcast {
 struct State {
     /// None of them is empty.
     feeds: Vec<Feed>,
+    /// Set while subscriptions follow the grain from another node, or to one.
+    missed: Option<Box<Missed>>,
     /// The grain has asked for its viewers, so its views may depend on them.
     uses_presence: bool,
     /// The sorted callers, unless they have changed since the grain last asked.
@@ -258,15 +315,62 @@ impl Feeds {
     }
 
     /// Fails with a transient error if the subscription was closed while it waited for the commit.
-    fn confirm(&self, session: &Session, id: SubscriptionId) -> Result<(), AskFault> {
+    fn confirm(
+        &self,
+        session: &Session,
+        id: SubscriptionId,
+        resumes: Option<SubscriptionId>,
+    ) -> Result<(), AskFault> {
         let mut state = self.state.lock();
         let feed = state.feed_with(session, id).ok_or(AskFault::Stopped)?;
         if let Some(member) = feed.members.get_mut(&id) {
             member.is_confirmed = true;
         }
-        session.push(Event::Opened { feed: feed.id, id });
+        let method = feed.method.clone();
+        let feed = feed.id;
+        match resumes.and_then(|earlier| self.resume(&mut state, session, earlier, &method)) {
+            Some(missed) => {
+                session.push(Event::Resumed { feed, id });
+                for value in missed {
+                    session.push(Event::Missed { feed, id, value });
+                }
+            }
+            None => session.push(Event::Opened { feed, id }),
+        }
         self.note_presence(&mut state);
         Ok(())
+    }
+
+    /// Returns the broadcasts since the subscription `earlier` was closed, if all of them were kept.
+    fn resume(
+        &self,
+        state: &mut State,
+        session: &Session,
+        earlier: SubscriptionId,
+        method: &str,
+    ) -> Option<Vec<Bytes>> {
+        let missed = state.missed.as_mut()?;
+        if missed.incidents != session.incidents {
+            return None;
+        }
+        let values = missed.resume(session.id.process, earlier, method);
+        if missed.is_empty() {
+            self.forget_missed(state);
+        }
+        values
+    }
+
+    fn forget_missed(&self, state: &mut State) {
+        state.missed = None;
+        self.changed.notify_one();
+    }
+
+    async fn missed_expired(&self) {
+        let deadline = self.state.lock().missed.as_ref().map(|it| it.deadline);
+        match deadline {
+            Some(deadline) => time::sleep(deadline.saturating_duration_since(time::now())).await,
+            None => std::future::pending().await,
+        }
     }
 
     fn note_presence(&self, state: &mut State) {
@@ -303,13 +407,38 @@ impl Feeds {
         session.forget(id);
         state.feeds.retain(|feed| !feed.members.is_empty());
         if state.feeds.is_empty() {
-            self.emptied.notify_one();
+            self.changed.notify_one();
         }
         self.note_presence(&mut state);
     }
 
-    fn close_all(&self) {
-        self.recheck(&mut |_| false);
+    /// Closes all subscriptions. Returns the encoded list of those that can be resumed, if there are any.
+    fn close_for_move(&self, incidents: Incidents) -> Option<Vec<u8>> {
+        let mut state = self.state.lock();
+        let earlier = state.missed.take().filter(|it| it.incidents == incidents);
+        let mut missed = earlier.unwrap_or_else(|| Box::new(Missed::new(incidents)));
+        for feed in std::mem::take(&mut state.feeds) {
+            let session = &feed.session;
+            let can_resume =
+                feed.method.starts_with(BROADCAST_PREFIX) && session.incidents == incidents;
+            for (id, member) in feed.members {
+                let ending = if can_resume && member.is_confirmed {
+                    missed.add(session.id.process, id, feed.method.clone());
+                    Ending::Moved
+                } else {
+                    Ending::Interrupted
+                };
+                let feed = feed.id;
+                session.push(Event::Closed { feed, id, ending });
+                session.forget(id);
+            }
+        }
+        self.note_presence(&mut state);
+
+        if missed.is_empty() {
+            return None;
+        }
+        Some(state.missed.insert(missed).encode())
     }
 
     pub(super) fn list(&self) -> Vec<Listed> {
@@ -326,7 +455,12 @@ impl Feeds {
     }
 
     fn send(&self, name: &str, value: &Bytes) {
-        let state = self.state.lock();
+        let mut state = self.state.lock();
+        if let Some(missed) = &mut state.missed
+            && !missed.keep(name, value)
+        {
+            self.forget_missed(&mut state);
+        }
         for feed in &state.feeds {
             if feed.method.strip_prefix(BROADCAST_PREFIX) == Some(name)
                 && feed.members.values().any(|member| member.is_confirmed)

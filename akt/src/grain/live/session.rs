@@ -8,7 +8,8 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::proto::{
-    Event, FeedId, PollSession, ProcessId, SessionId, Subscribe, SubscriptionId, Unsubscribe,
+    Ending, Event, FeedId, PollSession, ProcessId, SessionId, Subscribe, SubscriptionId,
+    Unsubscribe,
 };
 use super::registry::Feeds;
 use crate::actor::{Caller, SendFault};
@@ -52,8 +53,8 @@ impl SessionKey {
 }
 
 /// Counts the incidents in which any grain may have changed without its activation on this node.
-#[derive(PartialEq, Eq)]
-struct Incidents {
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Incidents {
     generation: u32,
     ended_contests: u32,
     #[cfg(feature = "persistence")]
@@ -61,7 +62,7 @@ struct Incidents {
 }
 
 impl Incidents {
-    fn of(coordinator: &Coordinator) -> Self {
+    pub(super) fn of(coordinator: &Coordinator) -> Self {
         #[cfg(feature = "persistence")]
         let journal = coordinator.cluster.system().extension::<Journal>();
         Self {
@@ -97,21 +98,16 @@ impl Sessions {
         {
             return Arc::clone(known);
         }
-        let session = Arc::new(Session::new(SessionId {
+        let id = SessionId {
             host: coordinator.me,
             process: request.process,
             first: request.id,
-        }));
+        };
+        let session = Arc::new(Session::new(id, Incidents::of(coordinator)));
         sessions.insert(key.clone(), Arc::clone(&session));
         drop(sessions);
 
-        let incidents = Incidents::of(coordinator);
-        let expiry = self.expire(
-            key,
-            Arc::clone(&session),
-            Arc::clone(coordinator),
-            incidents,
-        );
+        let expiry = self.expire(key, Arc::clone(&session), Arc::clone(coordinator));
         task::spawn_on(coordinator.cluster.system().runtime(), expiry);
         session
     }
@@ -121,10 +117,9 @@ impl Sessions {
         key: SessionKey,
         session: Arc<Session>,
         coordinator: Arc<Coordinator>,
-        incidents: Incidents,
     ) {
         time::sleep(CHECK_INTERVAL).await;
-        while session.is_in_use() && Incidents::of(&coordinator) == incidents {
+        while session.is_in_use() && Incidents::of(&coordinator) == session.incidents {
             time::sleep(CHECK_INTERVAL).await;
         }
         session.end();
@@ -183,8 +178,21 @@ pub(in crate::grain) fn serve(remote: &Remote) {
     });
 }
 
+/// Waits until the subscribers have learned of the grains that have moved, and so have all of their
+/// broadcasts from this node.
+pub(in crate::grain) async fn announce_moves(system: &ActorSystem) {
+    let sessions = Sessions::of(system);
+    let are_announced = || {
+        let sessions = sessions.0.lock();
+        !sessions.values().any(|session| session.is_announcing())
+    };
+    time::within(LEASE, time::poll_until(are_announced)).await;
+}
+
 pub(super) struct Session {
     pub(super) id: SessionId,
+    /// As they were when the session began.
+    pub(super) incidents: Incidents,
     /// Locked after a grain's feeds, never before.
     state: Mutex<State>,
     has_events: Notify,
@@ -198,20 +206,25 @@ struct State {
     changed: BTreeSet<FeedId>,
     polls: u64,
     last_poll: Instant,
+    /// The subscriber may not have received an [`Ending::Moved`] yet.
+    has_moves: bool,
     has_ended: bool,
 }
 
 fn event_bytes(event: &Event) -> usize {
     match event {
-        Event::Broadcast { value, .. } => EVENT_OVERHEAD + value.len(),
+        Event::Broadcast { value, .. } | Event::Missed { value, .. } => {
+            EVENT_OVERHEAD + value.len()
+        }
         _ => EVENT_OVERHEAD,
     }
 }
 
 impl Session {
-    fn new(id: SessionId) -> Self {
+    fn new(id: SessionId, incidents: Incidents) -> Self {
         Self {
             id,
+            incidents,
             state: Mutex::new(State {
                 subscriptions: BTreeMap::new(),
                 queue: VecDeque::new(),
@@ -219,6 +232,7 @@ impl Session {
                 changed: BTreeSet::new(),
                 polls: 0,
                 last_poll: time::now(),
+                has_moves: false,
                 has_ended: false,
             }),
             has_events: Notify::new(),
@@ -251,6 +265,7 @@ impl Session {
         {
             return;
         }
+        state.has_moves |= matches!(event, Event::Closed { ending, .. } if ending == Ending::Moved);
         state.queued_bytes += event_bytes(&event);
         state.queue.push_back(event);
         // The caller has locked a grain's feeds, so the session's task closes the subscriptions.
@@ -266,11 +281,22 @@ impl Session {
         is_leased && !is_empty && !state.has_ended
     }
 
+    /// Returns `true` if a subscriber that is still polling has yet to confirm a move.
+    fn is_announcing(&self) -> bool {
+        let state = self.state.lock();
+        let is_polled = time::now() < time::later(state.last_poll, 2 * POLL_WAIT);
+        state.has_moves && is_polled && !state.has_ended
+    }
+
     /// Returns `false` if a response was lost.
     fn renew(&self, received: u64) -> bool {
         let mut state = self.state.lock();
         let is_complete = state.polls == received;
         state.polls += 1;
+        // A poll confirms the earlier responses.
+        if state.queue.is_empty() {
+            state.has_moves = false;
+        }
         state.last_poll = time::now();
         is_complete
     }

@@ -11,6 +11,7 @@ use futures_util::stream::{self, BoxStream};
 use futures_util::{FutureExt, Stream, StreamExt};
 
 use super::link::Registration;
+use super::proto::{Ending, SubscriptionId};
 use super::{Notice, Target, pacing};
 use crate::actor::call::kind::CallKind;
 use crate::actor::{AskFault, SendFault};
@@ -30,6 +31,8 @@ const FAILED_STARTS: u32 = 10;
 enum Contact {
     First,
     Repeated,
+    /// The grain has moved, and its new owner keeps the broadcasts for this subscription.
+    Moved(SubscriptionId),
 }
 
 struct Retries {
@@ -54,7 +57,7 @@ impl Retries {
             // Each panic would restart the grain, and a rejection lasts until its state changes.
             AskFault::Panicked | AskFault::Rejected(_) => false,
             // The only host of the kind may be restarting.
-            AskFault::NotSent(SendFault::NoSuchGrainKind) => self.contact == Contact::Repeated,
+            AskFault::NotSent(SendFault::NoSuchGrainKind) => self.contact != Contact::First,
             AskFault::NotSent(SendFault::GrainNotStarted(_)) => {
                 self.failed_starts += 1;
                 self.failed_starts < FAILED_STARTS
@@ -66,12 +69,18 @@ impl Retries {
 }
 
 async fn register(target: Target, contact: Contact) -> Result<Registration, AskFault> {
-    if contact == Contact::Repeated {
-        pacing::wait(&target).await;
-    }
+    let resumes = match contact {
+        Contact::First => None,
+        Contact::Repeated => {
+            pacing::wait(&target).await;
+            None
+        }
+        // Pacing would delay the broadcasts that wait for it.
+        Contact::Moved(id) => Some(id),
+    };
     let mut retries = Retries::new(&target, contact);
     loop {
-        let delay = match Registration::open(&target).await {
+        let delay = match Registration::open(&target, resumes).await {
             Ok(registration) => return Ok(registration),
             Err(fault) => retries.after(&target, fault)?,
         };
@@ -124,29 +133,38 @@ impl Stream for Subscription {
 
     fn poll_next(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = self.get_mut();
-        if let State::Open(registration) = &this.state {
-            if let Some(notice) = ready!(registration.inbox.poll_notice(cx)) {
-                return Poll::Ready(Some(Ok(notice)));
+        loop {
+            match &mut this.state {
+                State::Open(registration) => {
+                    if let Some(notice) = ready!(registration.inbox.poll_notice(cx)) {
+                        return Poll::Ready(Some(Ok(notice)));
+                    }
+                    let contact = match registration.inbox.ending() {
+                        Some(Ending::Deleted) => {
+                            this.state = State::Failed;
+                            return Poll::Ready(Some(Err(SendFault::GrainDeleted.into())));
+                        }
+                        Some(Ending::Moved) => Contact::Moved(registration.id),
+                        Some(Ending::Interrupted) | None => Contact::Repeated,
+                    };
+                    this.state = State::Renewing(register(this.target.clone(), contact).boxed());
+                }
+                State::Renewing(renewal) => match ready!(renewal.poll_unpin(cx)) {
+                    Ok(registration) => {
+                        let is_resumed = registration.inbox.is_resumed();
+                        this.state = State::Open(registration);
+                        if !is_resumed {
+                            return Poll::Ready(Some(Ok(Notice::Gap)));
+                        }
+                    }
+                    Err(fault) => {
+                        this.state = State::Failed;
+                        return Poll::Ready(Some(Err(fault)));
+                    }
+                },
+                State::Failed => return Poll::Ready(None),
             }
-            if registration.inbox.is_deleted() {
-                this.state = State::Failed;
-                return Poll::Ready(Some(Err(SendFault::GrainDeleted.into())));
-            }
-            this.state = State::Renewing(register(this.target.clone(), Contact::Repeated).boxed());
         }
-        let State::Renewing(renewal) = &mut this.state else {
-            return Poll::Ready(None);
-        };
-        Poll::Ready(Some(match ready!(renewal.poll_unpin(cx)) {
-            Ok(registration) => {
-                this.state = State::Open(registration);
-                Ok(Notice::Gap)
-            }
-            Err(fault) => {
-                this.state = State::Failed;
-                Err(fault)
-            }
-        }))
     }
 }
 

@@ -66,6 +66,13 @@ pub(in crate::grain) enum Request {
     Store,
     /// Asks for the types of the fields that the node's grains carry along when they move.
     MigratedTypes,
+    /// Gives a grain's new owner the subscriptions to its broadcasts that are to be resumed there.
+    Subscribers {
+        digest: u64,
+        kind: KindId,
+        key: Vec<u8>,
+        subscriptions: Vec<u8>,
+    },
 }
 
 /// The migrated types of a kind that a node hosts.
