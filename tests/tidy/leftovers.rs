@@ -64,11 +64,14 @@ fn no_test_is_ignored(workspace: &Workspace) -> Vec<Violation> {
 }
 
 /// Everything in these files runs on the simulator's clock or a paused one.
-const IN_VIRTUAL_TIME: [&str; 4] = [
+const IN_VIRTUAL_TIME: [&str; 7] = [
+    "tests/distributed/simulation/attached_streams.rs",
     "tests/distributed/simulation/consistency.rs",
     "tests/distributed/simulation/graceful_stop.rs",
+    "tests/distributed/simulation/live.rs",
     "tests/distributed/simulation/start_hooks.rs",
     "tests/local/stream/started_work.rs",
+    "tests/local/system/accepted_work.rs",
 ];
 
 /// Tests must wait for a condition with a timeout, or sleep in virtual time.

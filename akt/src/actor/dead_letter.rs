@@ -63,6 +63,7 @@ pub enum DeadLetterReason {
     Undeliverable,
     /// This node refused a remote message: the actor is unknown, its mailbox is full, or the
     /// grain is not hosted here. Or a policy or an `#[on(call)]` hook refused a tell.
+    /// Or the handler of an attached stream's item returned an error that is not retried.
     Refused,
     /// It came from another node and could not be decoded.
     Undecodable,

@@ -5,6 +5,7 @@ use std::fmt;
 use tokio::sync::watch;
 
 use crate::actor::call::origin::Origin;
+use crate::actor::cell::setup;
 use crate::actor::{Accepts, ActorRef, SendFault};
 use crate::base::text::Sanitized;
 use crate::crdt::driver::CacheGuard;
@@ -14,7 +15,7 @@ use crate::crdt::proto::roster::Consistency;
 use crate::crdt::proto::state::EMPTY;
 use crate::crdt::replicator::Replicator;
 use crate::crdt::types::Crdt;
-use crate::dispatch::task;
+use crate::dispatch::task::{self, TaskHandle};
 
 /// A change of a key on this replica.
 #[derive(Debug, Clone)]
@@ -97,18 +98,21 @@ impl<T: Crdt> Subscription<T> {
 
     /// Sends the changes to an actor until it stops, waiting for mailbox capacity. Changes that
     /// cannot be read or that the mailbox rejects are logged and skipped.
+    ///
+    /// If a start hook calls this, the subscription also ends with the instance that the hook has started.
     pub fn forward_to<P: Accepts<Change<T>> + Send>(mut self, actor: &ActorRef<P>) {
         let runtime = self.replicator.driver.cluster.system().runtime().clone();
         let actor = actor.clone();
         // The watch begins at once, so that a subscribed grain is never evicted as unwatched.
         let terminated = actor.local().map(|local| local.terminated());
-        task::spawn_on(&runtime, async move {
+        let forwarding = task::spawn_on(&runtime, async move {
             tokio::select! {
                 biased;
                 Some(_) = futures_util::future::OptionFuture::from(terminated) => {}
                 () = Origin::Service.around(Box::pin(self.forward(&actor))) => {}
             }
         });
+        setup::own(|| TaskHandle::new(&forwarding));
     }
 
     async fn forward<P: Accepts<Change<T>> + Send>(&mut self, actor: &ActorRef<P>) {

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::actor::cell::Observation;
+use crate::actor::cell::progress::TickMode;
 use crate::actor::cell::services::{
     AnyActivationSlot, HomeServices, RootFailurePolicy, Services, Tally, TimerEvent,
 };
@@ -201,6 +202,10 @@ impl Services for Core {
         self.shutdown.dropped.add(count, &|| path().to_string());
     }
 
+    fn note_refused(&self, path: &dyn Fn() -> ActorPath) {
+        self.shutdown.dropped.add_refused(&|| path().to_string());
+    }
+
     fn tally(&self, uid: u64, what: Tally) {
         self.tallies.add(uid, what);
     }
@@ -317,8 +322,8 @@ impl Services for Core {
         self.top_failure
     }
 
-    fn has_stopped_ticks(&self) -> bool {
-        self.shutdown.has_stopped_ticks()
+    fn tick_mode(&self) -> TickMode {
+        self.shutdown.tick_mode()
     }
 
     fn spawn_task(&self, task: Pin<Box<dyn Future<Output = ()> + Send>>) -> TaskHandle {

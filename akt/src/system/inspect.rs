@@ -34,6 +34,8 @@ struct Shard {
     processed: AtomicU64,
     background_begun: AtomicU64,
     background_ended: AtomicU64,
+    /// The part of the unfinished background work that ticks have caused during a shutdown.
+    tick_work: AtomicU64,
 }
 
 /// The lifecycle counters of one system.
@@ -69,6 +71,10 @@ impl Tallies {
             Tally::BackgroundEnded => {
                 shard.background_ended.fetch_add(1, Ordering::Release);
             }
+            Tally::TickWorkBegun => one(&shard.tick_work),
+            Tally::TickWorkEnded => {
+                shard.tick_work.fetch_sub(1, Ordering::Relaxed);
+            }
             Tally::Ended { reason, processed } => {
                 if processed > 0 {
                     shard.processed.fetch_add(processed, Ordering::Relaxed);
@@ -97,6 +103,11 @@ impl Tallies {
             finished,
             unfinished: begun.saturating_sub(finished),
         }
+    }
+
+    /// Returns `true` if ticks have caused all unfinished pipes and deferred replies.
+    pub(super) fn is_background_of_ticks(&self) -> bool {
+        self.background().unfinished <= self.sum(|shard| &shard.tick_work)
     }
 
     /// Returns the number of messages processed by terminated actors.

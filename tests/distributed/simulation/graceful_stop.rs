@@ -65,18 +65,14 @@ impl Worker {
     #[handler]
     pub async fn pass_on(&self, next: WorkerRef) {
         sleep(STEP).await;
-        if next.work(0).tell().is_err() {
-            self.0.add();
-        }
+        drop(next.work(0).tell());
     }
 
     #[handler]
     pub async fn record(&self, key: u64, ctx: &mut Ctx<Self>) {
         sleep(STEP).await;
         let ledger = ctx.system().grain::<Ledger>(key);
-        if ledger.add().tell().is_err() {
-            self.0.add();
-        }
+        drop(ledger.add().tell());
     }
 
     #[handler]
@@ -98,15 +94,6 @@ impl Worker {
     #[handler]
     pub async fn child(&self, ctx: &mut Ctx<Self>) -> WorkerRef {
         ctx.spawn(Self(self.0.clone())).await.unwrap()
-    }
-
-    /// Sends itself the same message forever.
-    #[handler]
-    pub async fn spin(&self, pause: Duration, ctx: &mut Ctx<Self>) {
-        if !pause.is_zero() {
-            sleep(pause).await;
-        }
-        ctx.this().spin(pause).tell().unwrap();
     }
 
     /// Ticks faster than it can handle the ticks.
@@ -181,6 +168,18 @@ impl Ledger {
     pub async fn add(&mut self) {
         sleep(STEP).await;
         self.entries += 1;
+    }
+
+    /// Goes back and forth between the ledgers 0 and 1.
+    #[handler]
+    pub async fn pass_back(&mut self, steps: u64, ctx: &mut Ctx<Self>) {
+        sleep(STEP).await;
+        self.relayed += 1;
+        let other = ctx.system().grain::<Self>(1 - *ctx.key());
+        match steps.checked_sub(1) {
+            Some(left) => other.pass_back(left).tell().unwrap(),
+            None => Done::of(&ctx.system()).add(),
+        }
     }
 
     /// The tell leaves only after the commit.
@@ -502,27 +501,27 @@ fn stop_overtakes_the_drain_of_children() {
 }
 
 #[test]
-fn actor_that_keeps_sending_to_itself_does_not_hold_up_the_shutdown() {
-    for pause in [Duration::ZERO, STEP] {
-        virtual_time().wait(async {
-            let system = ActorSystem::builder("test");
-            let system = system.extension(Done::default()).start().unwrap();
-            worker(&system).await.spin(pause).await.unwrap();
-            let report = system.shutdown().await;
-            assert!(stopping_time(&report) <= 5 * STEP, "{report}");
-            assert_eq!((report.dropped, report.killed), (1, 0));
-        });
-    }
-}
-
-#[test]
 fn endless_work_does_not_cut_other_work_short() {
     on_node(|node| async move {
         node.grain::<Counter>(9).spin().await.unwrap();
         let report = submit_and_stop(Work::ActorToActor, node.clone()).await;
         assert_eq!(Done::of(node.system()).get(), ITEMS);
-        assert!(stopping_time(&report) < 3 * SECOND, "{report}");
+        assert_eq!(stopping_time(&report).as_secs(), 10, "{report}");
         assert_eq!(report.dropped, 1);
+        assert_eq!(report.unfinished, [node.grain::<Counter>(9).path()]);
+    });
+}
+
+#[test]
+fn order_among_durable_grains_is_finished() {
+    virtual_time().wait(async {
+        let done = Done::default();
+        let node = Node::builder("test").read_env(false).handle_signals(false);
+        let node = configure(node, &done).store(MemoryStore::new());
+        let node = node.start().await.unwrap();
+        node.grain::<Ledger>(0).pass_back(20).await.unwrap();
+        let report = node.shutdown().await;
+        assert_eq!((done.get(), report.is_clean()), (1, true), "{report}");
     });
 }
 

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use akt::testkit::sim::Simulation;
 
+mod attached_streams;
 mod bootstrap;
 mod clocks;
 mod consistency;

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use akt::Node;
+use akt::crdt::{Change, Consistency, GCounter, Key};
 use akt::cron::Cron;
 use akt::prelude::*;
 use akt::stream::Source;
@@ -32,6 +33,8 @@ enum Thing {
     Events,
     EventsForAnother,
     Topic,
+    ReplicatedKey,
+    ReplicatedKeyForAnother,
     Watch,
     Pipe,
     DeferredReply,
@@ -42,7 +45,7 @@ enum Thing {
 }
 
 /// A grain's key is the index of the one thing that it sets up.
-const THINGS: [Thing; 17] = [
+const THINGS: [Thing; 19] = [
     Thing::Timer,
     Thing::CronTimer,
     Thing::Schedule,
@@ -53,6 +56,8 @@ const THINGS: [Thing; 17] = [
     Thing::Events,
     Thing::EventsForAnother,
     Thing::Topic,
+    Thing::ReplicatedKey,
+    Thing::ReplicatedKeyForAnother,
     Thing::Watch,
     Thing::Pipe,
     Thing::DeferredReply,
@@ -77,9 +82,12 @@ impl Thing {
 
     fn cause(self) -> Cause {
         match self {
-            Self::Events | Self::EventsForAnother | Self::Topic | Self::Watch => {
-                Cause::Announcement
-            }
+            Self::Events
+            | Self::EventsForAnother
+            | Self::Topic
+            | Self::ReplicatedKey
+            | Self::ReplicatedKeyForAnother
+            | Self::Watch => Cause::Announcement,
             Self::DelayedMessage | Self::Pipe | Self::DeferredReply | Self::Child => Cause::Nothing,
             _ => Cause::Time,
         }
@@ -87,7 +95,10 @@ impl Thing {
 
     /// These take no value of the test's that could be counted.
     fn is_countable(self) -> bool {
-        !matches!(self, Self::Topic | Self::Watch)
+        !matches!(
+            self,
+            Self::Topic | Self::ReplicatedKey | Self::ReplicatedKeyForAnother | Self::Watch
+        )
     }
 
     fn prevents_passivation(self) -> bool {
@@ -186,6 +197,11 @@ impl Other {
         self.tally.note(Thing::EventsForAnother);
     }
 
+    #[handler(message)]
+    pub fn on_change(&self, _change: Change<GCounter>) {
+        self.tally.note(Thing::ReplicatedKeyForAnother);
+    }
+
     #[handler]
     fn take(&self, _live: Live) {}
 }
@@ -275,6 +291,8 @@ impl Owner {
                 let topic = system.topic::<u64>("news").unwrap();
                 topic.subscribe(ctx.this().as_actor_ref()).unwrap();
             }
+            Thing::ReplicatedKey => changes(ctx).forward_to(ctx.this().as_actor_ref()),
+            Thing::ReplicatedKeyForAnother => changes(ctx).forward_to(other.as_actor_ref()),
             Thing::Watch => {
                 let watched = self.neighbor("watched", &system).await;
                 ctx.watch(watched.as_actor_ref()).unwrap();
@@ -304,6 +322,11 @@ impl Owner {
     }
 }
 
+fn changes(ctx: &Ctx<Owner>) -> akt::crdt::Subscription<GCounter> {
+    let data = ctx.replicator().unwrap();
+    data.subscribe(&Key::new("count")).unwrap()
+}
+
 fn thing_of(ctx: &Ctx<Owner>) -> Thing {
     THINGS[usize::try_from(*ctx.key::<u64>()).unwrap()]
 }
@@ -329,6 +352,11 @@ impl Owner {
 
     #[handler(message)]
     pub fn on_news(&self, _news: u64, ctx: &Ctx<Self>) {
+        self.tick(ctx);
+    }
+
+    #[handler(message)]
+    fn on_change(&self, _change: Change<GCounter>, ctx: &Ctx<Self>) {
         self.tick(ctx);
     }
 
@@ -380,7 +408,7 @@ impl Scenario {
         let moves = matches!(end, End::Move | End::LostLease);
         let mut sim = Simulation::new(seed(), if moves { NODES } else { 1 }, move |_, node| {
             let tally = shared.clone();
-            let node = node.data_dir("data");
+            let node = node.data_dir("data").replicator(|data| data);
             node.grain_with(move |_: &u64| Owner {
                 changes: 0,
                 tally: tally.clone(),
@@ -496,6 +524,12 @@ impl Scenario {
                 }
             });
         }
+        self.sim.run_on(0, |node| async move {
+            let key = Key::<GCounter>::new("count");
+            let data = node.replicator().unwrap();
+            let update = data.update(&key, Consistency::All, |count| count.increment(1));
+            update.await.unwrap();
+        });
         self.sim.run_for(SECOND);
         let announced = |thing: &&Thing| thing.cause() == Cause::Announcement;
         for thing in self.things.iter().filter(announced) {

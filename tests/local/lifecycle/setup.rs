@@ -310,3 +310,61 @@ fn cron_timer_ticks_until_one_that_never_fires_replaces_it() {
         assert_eq!(world.in_three_seconds("tick").await, 0);
     });
 }
+
+/// Subscribes in each start hook, and unsubscribes when the news is 0.
+#[actor(passivate = "1s")]
+struct Subscriber(Log);
+
+#[handlers]
+impl Subscriber {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        self.0.add("start");
+        let topic = ctx.system().topic::<u32>("news").unwrap();
+        topic.subscribe(&ctx.this()).unwrap();
+    }
+
+    #[handler(message)]
+    pub fn on_news(&self, news: u32, ctx: &Ctx<Self>) {
+        self.0.add(format!("news {news}"));
+        if news == 0 {
+            let topic = ctx.system().topic::<u32>("news").unwrap();
+            assert!(topic.unsubscribe(&ctx.this()));
+        }
+    }
+}
+
+#[test]
+fn topic_wakes_a_reactivating_actor_until_it_unsubscribes_or_stops() {
+    for unsubscribes in [true, false] {
+        in_world(async |world| {
+            let log = world.log.clone();
+            let spawn = world.system.spawn_with(move || Subscriber(log.clone()));
+            let subscriber = spawn.name("subscriber").reactivate().await.unwrap();
+            // The subscription of an ordinary actor ends with its passivation.
+            world
+                .system
+                .spawn(Subscriber(Log::default()))
+                .await
+                .unwrap();
+            let topic = world.system.topic::<u32>("news").unwrap();
+            for news in [1, 2] {
+                pass(2 * SECOND).await;
+                assert_eq!(topic.publish(news).taken, 1);
+                settle().await;
+            }
+            assert_eq!(
+                world.log.all(),
+                ["start", "start", "news 1", "start", "news 2"]
+            );
+
+            if unsubscribes {
+                topic.publish(0);
+            } else {
+                subscriber.stop();
+            }
+            settle().await;
+            assert_eq!(topic.stats().subscribers, 0);
+        });
+    }
+}

@@ -1,5 +1,6 @@
 //! Names, events, schedules and shutdown.
 
+mod accepted_work;
 mod blocked_exit;
 mod dead_letters;
 mod events;

@@ -80,6 +80,8 @@ struct Inner {
     token: Option<Arc<MessageToken>>,
     /// The message is an attempt of a reliable delivery. This is not passed on to the handler.
     is_delivery: bool,
+    /// A tick has caused the message during a shutdown. This is not sent to other nodes.
+    is_of_tick: bool,
 }
 
 /// Identifies, by its address, a message that an actor sends to itself. It is dropped with the
@@ -200,6 +202,16 @@ impl MessageContext {
     pub(crate) fn for_delivery(mut self) -> Self {
         Arc::make_mut(&mut self.inner).is_delivery = true;
         self
+    }
+
+    /// Marks the work that a tick causes during a shutdown.
+    pub(crate) fn for_tick(mut self) -> Self {
+        Arc::make_mut(&mut self.inner).is_of_tick = true;
+        self
+    }
+
+    pub(crate) fn is_of_tick(&self) -> bool {
+        self.inner.is_of_tick
     }
 
     pub(crate) fn is_delivery(&self) -> bool {
@@ -373,6 +385,7 @@ impl MessageContext {
     pub(crate) fn is_only_caller(&self) -> bool {
         let inner = &self.inner;
         (self.origin.is_some() || inner.token.is_some() || inner.is_delivery)
+            && !inner.is_of_tick
             && inner.deadline.is_none()
             && inner.trace.is_none()
             && inner.trace_state.is_none()
@@ -509,6 +522,14 @@ pub(crate) struct Scope {
 }
 
 impl Scope {
+    /// Enters the context of a repeating timer, and keeps the [mark](MessageContext::for_tick) of its tick.
+    pub(crate) fn enter_for_tick(context: Option<MessageContext>) -> Self {
+        if is_in_tick() {
+            return Self::enter(Some(context.unwrap_or_default().for_tick()));
+        }
+        Self::enter(context)
+    }
+
     pub(crate) fn enter(context: Option<MessageContext>) -> Self {
         let is_set = context.is_some();
         // A context without a trace joins that of the enclosing span.
@@ -536,6 +557,15 @@ impl Drop for Scope {
 #[inline]
 pub(crate) fn is_set() -> bool {
     FLAGS.get() != 0
+}
+
+/// Returns `true` if this thread's context has the [mark](MessageContext::for_tick) of a tick.
+pub(crate) fn is_in_tick() -> bool {
+    let is_marked = |current: &RefCell<Option<MessageContext>>| {
+        let current = current.borrow();
+        current.as_ref().is_some_and(MessageContext::is_of_tick)
+    };
+    FLAGS.get() & HAS_CONTEXT != 0 && CONTEXT.try_with(is_marked).unwrap_or(false)
 }
 
 #[inline]

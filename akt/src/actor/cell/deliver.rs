@@ -115,6 +115,9 @@ impl Turn<'_> {
             if context.has_expired() {
                 return self.expired(message, &origin);
             }
+            if context.is_of_tick() {
+                self.base().note_marked_message(message.is_ask());
+            }
             self.extras().context = Some(context);
             self.engine().has_context = true;
         }

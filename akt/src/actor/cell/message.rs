@@ -29,7 +29,6 @@ pub(crate) trait AnyMessage: Any + Send {
 
     fn is_refused(&self) -> bool;
 
-    #[cfg(feature = "cluster")]
     fn is_ask(&self) -> bool;
 
     fn show_traced(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result;
@@ -159,7 +158,6 @@ impl<P: WireProtocol + Send> AnyMessage for Option<P> {
         peek(self).is_refused()
     }
 
-    #[cfg(feature = "cluster")]
     fn is_ask(&self) -> bool {
         peek(self).is_ask()
     }

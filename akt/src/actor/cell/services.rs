@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use crate::actor::call::requester::{Requester, Verdict};
 use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::progress::TickMode;
 use crate::actor::cell::{Observation, SystemMessage};
 use crate::actor::dead_letter::DeadLetter;
 use crate::actor::event::Lifecycle;
@@ -302,6 +303,10 @@ pub(crate) enum Tally {
     /// A pipe or a deferred reply has begun.
     BackgroundBegun,
     BackgroundEnded,
+    /// The background work that has just begun is caused by a [marked](TickMode::Marked) tick.
+    TickWorkBegun,
+    /// Such work is about to end.
+    TickWorkEnded,
     Ended {
         reason: StopReason,
         /// The messages that it has handled.
@@ -313,6 +318,11 @@ pub(crate) enum Tally {
 pub(crate) trait Services: Send + Sync + 'static {
     /// Notes a message that reached no handler.
     fn dead_letter(&self, letter: DeadLetter);
+
+    /// Notes a tell to a stopped actor, for the report of a shutdown.
+    fn note_refused(&self, path: &dyn Fn() -> ActorPath) {
+        let _ = path;
+    }
 
     /// Notes accepted work that an actor has dropped, for the report of a shutdown.
     fn note_dropped(&self, count: u64, path: &dyn Fn() -> ActorPath) {
@@ -427,9 +437,9 @@ pub(crate) trait Services: Send + Sync + 'static {
     /// Returns the policy for failures escalated by top-level actors.
     fn top_failure(&self) -> RootFailurePolicy;
 
-    /// Returns `true` once a shutdown has stopped the timers and attached streams.
-    fn has_stopped_ticks(&self) -> bool {
-        false
+    /// Returns what a shutdown does with the ticks of repeating timers.
+    fn tick_mode(&self) -> TickMode {
+        TickMode::Normal
     }
 
     /// Starts a task on the system's runtime.

@@ -30,7 +30,7 @@ pub(crate) trait Owned: Any + Send {
     fn is_live(&self) -> bool;
 }
 
-/// The task of a deferred reply, which the context owns too, and aborts when the actor ends.
+/// The task of a deferred reply, or one that forwards the changes of a replicated key.
 impl Owned for TaskHandle {
     fn end(&mut self) {
         self.abort();

@@ -14,7 +14,8 @@ use super::{Base, Observation, SystemMessage};
 use crate::actor::call::ask_log::AskLog;
 use crate::actor::cell::WeakPlace;
 use crate::actor::cell::deadlock::Waits;
-use crate::actor::cell::services::{Owner, Tally};
+use crate::actor::cell::progress::TickMarks;
+use crate::actor::cell::services::{AnyActivationSlot, Owner, Tally};
 use crate::actor::meter::Measure;
 use crate::actor::metrics::{Clocked, MetricsLevel};
 use crate::actor::path::ActorPath;
@@ -94,8 +95,7 @@ const _: () = assert!(
 
 #[derive(Default)]
 struct Colder {
-    /// The failure that terminated the actor. It is dropped with the cell.
-    ended_by: OnceBox<Contained<Failure>>,
+    coldest: OnceBox<Coldest>,
     /// The actor's wait-for edges. `LazyBox` lets loom model races with their initialization.
     asks: LazyBox<Mutex<Vec<Waits>>>,
     /// The slot through which weak references reach the cell.
@@ -109,6 +109,16 @@ struct Colder {
     grant: std::sync::OnceLock<Arc<crate::actor::grant::Grant>>,
     /// The gate of a durable grain while its mailbox is empty. Only the owning turn changes it.
     parked_gate: Mutex<Option<Arc<dyn Gate>>>,
+}
+
+/// The fields that no running grain has.
+#[derive(Default)]
+struct Coldest {
+    /// The failure that terminated the actor. It is dropped with the cell.
+    ended_by: OnceBox<Contained<Failure>>,
+    /// Set for an activation of a reactivatable actor.
+    activation_slot: std::sync::OnceLock<Weak<dyn AnyActivationSlot>>,
+    tick_marks: TickMarks,
 }
 
 /// The children of one actor.
@@ -156,6 +166,31 @@ impl Base {
         let log = shared.upgrade().unwrap_or_default();
         *shared = Arc::downgrade(&log);
         log
+    }
+
+    fn coldest(&self) -> &Coldest {
+        self.colder().coldest.get_or_init(Box::default)
+    }
+
+    fn coldest_if_any(&self) -> Option<&Coldest> {
+        self.colder_if_any()?.coldest.get()
+    }
+
+    pub(super) fn tick_marks(&self) -> &TickMarks {
+        &self.coldest().tick_marks
+    }
+
+    pub(super) fn tick_marks_if_any(&self) -> Option<&TickMarks> {
+        Some(&self.coldest_if_any()?.tick_marks)
+    }
+
+    /// Returns the slot of a reactivatable actor.
+    pub(crate) fn activation_slot(&self) -> Option<Arc<dyn AnyActivationSlot>> {
+        self.coldest_if_any()?.activation_slot.get()?.upgrade()
+    }
+
+    pub(crate) fn set_activation_slot(&self, slot: Weak<dyn AnyActivationSlot>) {
+        self.coldest().activation_slot.get_or_init(|| slot);
     }
 
     /// Returns the directory entry of a grain.
@@ -434,13 +469,13 @@ impl Base {
     pub(super) fn set_ended_by(&self, failure: Failure) {
         // An actor ends once.
         let _ = self
-            .colder()
+            .coldest()
             .ended_by
             .set(Box::new(Contained::new(failure)));
     }
 
     /// Returns the failure that terminated the actor, if any.
     pub(super) fn ended_by(&self) -> Option<Failure> {
-        Some(Failure::clone(self.colder_if_any()?.ended_by.get()?))
+        Some(Failure::clone(self.coldest_if_any()?.ended_by.get()?))
     }
 }

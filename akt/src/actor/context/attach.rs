@@ -10,7 +10,7 @@ use crate::actor::call::ask::Call;
 use crate::actor::call::message_context::{Scope, carry};
 use crate::actor::call::origin::Origin;
 use crate::actor::call::trace::periodic_context;
-use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::pending::stream_item::{AnyItem, Item, Reader};
 use crate::actor::cell::pending::streams::Attachment;
 use crate::actor::cell::pending::timers::{Key, Timer};
 use crate::actor::context::Ctx;
@@ -59,9 +59,17 @@ impl<A: Actor> Ctx<A> {
     /// no mailbox capacity, and take turns with the other messages. In a priority mailbox they have the lowest
     /// priority. An item that waits for a behavior state holds up the stream. An actor that is draining, or
     /// moving to another node, reads no more items.
+    /// A durable actor takes at most 1,024 items whose changes are not committed yet.
+    ///
+    /// # Failed items
+    /// If the handler returns a retryable error, the item is delivered again until it has another result, with
+    /// delays that grow from 100 ms to 30 s. Later items wait, but other messages do not. So if the handler can
+    /// return such an error, the next item also waits for a deferred reply. After any other error, the item is
+    /// reported as a dead letter, and the stream continues.
     ///
     /// # Panics
-    /// A panic in the stream or in `call` ends the stream and fails the actor.
+    /// A panic in the stream or in `call` ends the stream and fails the actor. So does a retryable error for an
+    /// item that cannot be copied, because the handler's arguments are neither `Clone` nor serializable.
     pub fn attach_stream<S, F, T, E>(
         &mut self,
         key: impl Into<Cow<'static, str>>,
@@ -71,8 +79,15 @@ impl<A: Actor> Ctx<A> {
     where
         S: Stream + Send + 'static,
         F: for<'r> FnMut(&'r A::Ref, S::Item) -> Call<'r, A::Protocol, T, E> + Send + 'static,
+        T: Send + 'static,
+        E: Send + 'static,
     {
         let me = self.this();
+        let reader = match self.base().owner() {
+            _ if A::DURABILITY.is_some() => Reader::Durable,
+            Some(_) => Reader::Grain,
+            None => Reader::Plain,
+        };
         let context = periodic_context();
         let mut stream = Box::pin(stream);
         let poll_item = move |cx: &mut Context<'_>| {
@@ -81,7 +96,7 @@ impl<A: Actor> Ctx<A> {
             let _origin = Origin::Service.enter();
             let item = ready!(stream.as_mut().poll_next(cx));
             Poll::Ready(item.map(|item| {
-                Box::new(Some(carry(call(&me, item).into_message()))) as Box<dyn AnyMessage>
+                Box::new(Item::new(call(&me, item), context.clone(), reader)) as Box<dyn AnyItem>
             }))
         };
         let number = self.next_id();

@@ -177,7 +177,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         let me = self.ctx.this();
         let context = periodic_context();
         let make = move || {
-            let _scope = Scope::enter(context.clone());
+            let _scope = Scope::enter_for_tick(context.clone());
             Box::new(Some(carry(call(&me).into_message()))) as _
         };
         Action::Make(Box::new(make))
@@ -206,7 +206,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         let context = periodic_context();
         let run = move |parts: Parts<'_>| {
             let (actor, ctx) = parts.typed();
-            let _scope = Scope::enter(context.clone());
+            let _scope = Scope::enter_for_tick(context.clone());
             run(actor, ctx);
         };
         self.repeat(interval, Action::Run(Box::new(run)));

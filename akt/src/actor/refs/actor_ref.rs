@@ -22,6 +22,7 @@ use crate::actor::call::reading::{Reading, may_write};
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::cell::message::{take, with_message};
+use crate::actor::cell::services::HomeServices;
 use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
@@ -245,6 +246,9 @@ impl<P: Protocol> ActorRef<P> {
     pub(crate) fn dead(&self, unsent: Unsent<P>) -> TellError<P> {
         if unsent.fault == SendFault::Stopped {
             self.note_dead(unsent.message.method());
+            if let Some(home) = self.home() {
+                HomeServices::of(&home).note_refused(&|| self.path());
+            }
         }
         unsent.into()
     }

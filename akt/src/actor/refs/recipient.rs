@@ -1,5 +1,6 @@
 //! References typed by a single message.
 
+use std::any::TypeId;
 use std::fmt;
 use std::future::Future;
 use std::pin::Pin;
@@ -29,6 +30,7 @@ trait Tell<M>: Send + Sync {
     fn ended(&self) -> Option<Ended>;
     fn subscribe_grain(&self) -> Option<Ended>;
     fn is_passivated_grain(&self) -> bool;
+    fn reactivating(&self) -> Option<Arc<dyn Tell<M>>>;
 }
 
 fn unwrapped<M, P: Accepts<M>>(message: P) -> M {
@@ -79,6 +81,14 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
     fn is_passivated_grain(&self) -> bool {
         Self::is_passivated_grain(self)
     }
+
+    fn reactivating(&self) -> Option<Arc<dyn Tell<M>>> {
+        let activation = self.local()?;
+        let base = activation.base();
+        let slot = base.activation_slot()?;
+        let target = slot.facet(base.home(), TypeId::of::<P>())?;
+        Some(Arc::new(*target.downcast::<Self>().ok()?))
+    }
 }
 
 impl<M: Send + 'static> Recipient<M> {
@@ -99,6 +109,15 @@ impl<M: Send + 'static> Recipient<M> {
     /// [`Recipient::tell`] without a dead letter when the actor has stopped.
     pub(crate) fn offer(&self, message: M) -> Result<(), Unsent<M>> {
         self.target.offer(message)
+    }
+
+    /// Returns the recipient as a subscriber of a topic. An activation of a reactivatable actor stands for
+    /// that actor, so that the subscription outlives passivation.
+    pub(crate) fn to_subscriber(&self) -> Self {
+        match self.target.reactivating() {
+            Some(target) => Self { target },
+            None => self.clone(),
+        }
     }
 
     /// See [`ActorRef::member_key`].

@@ -115,6 +115,26 @@ fn round_trip_typed<P: WireProtocol>(message: P) -> RoundTripResult<P> {
     }
 }
 
+/// Returns `message`, which has neither a reply nor a context, and a copy of it if it can be serialized.
+/// Returns `None` if it was serialized, but cannot be read back.
+pub(crate) fn copy<P: WireProtocol>(message: P) -> Option<(P, Option<P>)> {
+    around(|| {
+        let mut loopback = Loopback::new(Encoding::Archived).allow_private(true);
+        if let Err(unsent) = message.encode(&mut loopback) {
+            return Some((unsent.message, None));
+        }
+        let call = loopback.into_call();
+        let again = InboundCall {
+            body: call.body.clone(),
+            sink: None,
+            origin: Origin::Unknown,
+            extras: None,
+            ..call
+        };
+        Some((P::decode(call).ok()?, P::decode(again).ok()))
+    })
+}
+
 /// The loopback transport.
 pub(crate) struct Loopback {
     form: Encoding,

@@ -83,6 +83,12 @@ pub trait ReplyPort<T, E>: Send + Sync {
         false
     }
 
+    /// Shows the result of a durable handler, which the port receives only after the commit.
+    #[doc(hidden)]
+    fn preview(&self, outcome: &Result<T, AskError<E>>) {
+        let _ = outcome;
+    }
+
     /// Reports a handover of the unsent reply, for deadlock detection.
     #[doc(hidden)]
     #[allow(private_interfaces, reason = "only ports of the runtime want to know")]
@@ -223,6 +229,13 @@ impl<T, E> Reply<T, E> {
     /// Returns `true` if the result has no recipient, even if the runtime observes it.
     pub(crate) fn is_tell(&self) -> bool {
         !self.is_some() || self.port().is_some_and(ReplyPort::is_tell)
+    }
+
+    /// See [`ReplyPort::preview`].
+    pub(crate) fn preview(&self, outcome: &Outcome<T, E>) {
+        if let Some(port) = self.port() {
+            port.preview(outcome);
+        }
     }
 
     /// Returns `true` if the caller is no longer waiting for the reply.

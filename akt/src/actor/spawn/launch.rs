@@ -18,12 +18,14 @@
 use std::any::Any;
 use std::mem::ManuallyDrop;
 use std::ptr::NonNull;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use super::naming::reserve;
 use super::options::{Given, Options, Placed};
 use super::{Begun, Factory, Source, Started};
-use crate::actor::cell::services::{AnyFactory, HomeServices, Owner, Services, Tally};
+use crate::actor::cell::services::{
+    AnyActivationSlot, AnyFactory, HomeServices, Owner, Services, Tally,
+};
 use crate::actor::cell::{self, Base, CellInit, CellVTable, Idle};
 use crate::actor::context::Ctx;
 use crate::actor::error::SpawnError;
@@ -64,6 +66,7 @@ struct Registration<'a> {
     #[cfg(feature = "cluster")]
     grant: Option<Arc<crate::actor::grant::Grant>>,
     slot: Option<Arc<dyn Activations>>,
+    reactivation: Option<Weak<dyn AnyActivationSlot>>,
     /// Whether lifecycle events have subscribers.
     is_told: bool,
     /// Whether the cell is created open.
@@ -184,6 +187,7 @@ impl<'a> Settings<'a> {
             #[cfg(feature = "cluster")]
             grant,
             slot,
+            reactivation,
             metrics,
         } = given.map_or_else(Given::default, |given| *given);
         let named = match name {
@@ -222,6 +226,7 @@ impl<'a> Settings<'a> {
             #[cfg(feature = "cluster")]
             grant,
             slot,
+            reactivation,
             is_told,
             begins: init.begins(vtable),
             started,
@@ -250,6 +255,7 @@ impl Registration<'_> {
             #[cfg(feature = "cluster")]
             grant,
             slot,
+            reactivation,
             is_told,
             begins,
             started,
@@ -260,6 +266,9 @@ impl Registration<'_> {
         let services = unsafe { services.as_ref() };
         if let Some(owner) = owner {
             base.set_owner(owner);
+        }
+        if let Some(slot) = reactivation {
+            base.set_activation_slot(slot);
         }
         #[cfg(feature = "cluster")]
         if let Some(grant) = grant {

@@ -1,11 +1,10 @@
 //! Spawn options, allocated only when a spawn overrides a default.
 
 use std::any::{Any, TypeId};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use crate::actor::cell::services::Handoff;
-use crate::actor::cell::services::Owner;
+use crate::actor::cell::services::{AnyActivationSlot, Handoff, Owner};
 use crate::actor::metrics::MetricsLevel;
 use crate::actor::options::{Passivation, Requirement};
 use crate::actor::path::ActorPath;
@@ -45,6 +44,8 @@ pub(crate) struct Given {
     #[cfg(feature = "cluster")]
     pub(crate) grant: Option<Arc<crate::actor::grant::Grant>>,
     pub(crate) slot: Option<Arc<dyn Activations>>,
+    /// The slot of a reactivatable actor.
+    pub(crate) reactivation: Option<Weak<dyn AnyActivationSlot>>,
     pub(crate) metrics: Option<MetricsLevel>,
 }
 

@@ -35,7 +35,7 @@ use crate::actor::call::message_context::carry;
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::CellVTable;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
-use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, HomeServices};
+use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, HomeServices, Tally};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{AskFault, SendFault, SpawnError, Unsent};
 use crate::actor::mailbox::kind::MailboxKind;
@@ -188,7 +188,7 @@ impl<A: Actor> ActivationSlot<A> {
             drop(inner);
             // Use a task, because the factory may be slow and a tell must not block. Callers
             // observe the start through their replies.
-            let waking = Waking(Some((Arc::clone(self), Arc::clone(home))));
+            let waking = Waking::new(self, home);
             let task = async move {
                 let _origin = Origin::Service.enter();
                 waking.run();
@@ -326,6 +326,7 @@ impl<A: Actor> ActivationSlot<A> {
         given.evictable = options.evictable;
         given.metrics = options.metrics;
         given.slot = Some(Arc::clone(self) as _);
+        given.reactivation = Some(Arc::<Self>::downgrade(self));
         given.identity.clone_from(&options.identity);
         given.handoff = Some(Box::new(Successor {
             activation_slot: Arc::clone(self),
@@ -486,22 +487,36 @@ fn end<P: Protocol>(actor: &ActorRef<P>, how: StopKind) {
     }
 }
 
-/// A pending activation. If it is dropped because the tokio runtime shut down, the slot closes.
-struct Waking<A: Actor>(Option<(Arc<ActivationSlot<A>>, Arc<Home>)>);
+/// A pending activation, which a shutdown waits for. If it is dropped because the tokio runtime shut
+/// down, the slot closes.
+struct Waking<A: Actor> {
+    activation_slot: Arc<ActivationSlot<A>>,
+    home: Arc<Home>,
+    has_run: bool,
+}
 
 impl<A: Actor> Waking<A> {
-    fn run(mut self) {
-        if let Some((activation_slot, home)) = self.0.take() {
-            drop(activation_slot.wake(&home));
+    fn new(activation_slot: &Arc<ActivationSlot<A>>, home: &Arc<Home>) -> Self {
+        HomeServices::of(home).tally(activation_slot.uid, Tally::BackgroundBegun);
+        Self {
+            activation_slot: Arc::clone(activation_slot),
+            home: Arc::clone(home),
+            has_run: false,
         }
+    }
+
+    fn run(mut self) {
+        self.has_run = true;
+        drop(self.activation_slot.wake(&self.home));
     }
 }
 
 impl<A: Actor> Drop for Waking<A> {
     fn drop(&mut self) {
-        if let Some((activation_slot, home)) = self.0.take() {
-            activation_slot.vanish(&home);
+        if !self.has_run {
+            self.activation_slot.vanish(&self.home);
         }
+        HomeServices::of(&self.home).tally(self.activation_slot.uid, Tally::BackgroundEnded);
     }
 }
 
@@ -707,7 +722,8 @@ impl<A: Actor> Spawn<'static, A, Factory<A>> {
     /// # Limits
     /// The reference is not tied to an incarnation, so it cannot be suspended or inspected,
     /// and a watch does not report passivation. `ctx.this()` refers only to the current
-    /// activation. Between activations, `ActorSystem::find_any` and other nodes cannot find the
+    /// activation, except that a topic to which it is subscribed reactivates the actor.
+    /// Between activations, `ActorSystem::find_any` and other nodes cannot find the
     /// actor.
     ///
     /// # Errors

@@ -198,6 +198,7 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for GatedReply<T, E> 
         } = *self;
         // The caller now waits for the store, so it cannot be part of a deadlock.
         reply.passes(Handover::Away);
+        reply.preview(&outcome);
         let is_result = matches!(outcome, Ok(_) | Err(AskError::Handler(_)));
         let send = move |verdict: Verdict| {
             let verdict = claim.check().and(verdict);

@@ -55,11 +55,7 @@ pub(crate) const SHUTDOWN_BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// How long shutdown waits for killed actors. Only a handler that does not yield takes longer.
 pub(crate) const SHUTDOWN_KILL_GRACE: Duration = Duration::from_secs(1);
 
-/// Maximum number of rounds in which a shutdown waits for accepted work. Work can pass through at least
-/// about this many actors in a row.
-pub(crate) const SHUTDOWN_DRAIN_ROUNDS: usize = 64;
-
-/// Maximum number of actors that a shutdown report lists as not stopped in time.
+/// Maximum number of actors that a shutdown report lists as unfinished, or as not stopped in time.
 pub(crate) const SHUTDOWN_LISTED: usize = 32;
 
 /// Maximum number of schedules per system, including one-shot ones, at about 400 bytes each. Set by

@@ -275,14 +275,13 @@ impl<M: Clone + Send + 'static> Topic<M> {
     ///
     /// Pattern subscriptions and messages already in its mailbox are unaffected.
     pub fn unsubscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> bool {
-        self.registry
-            .remove(&self.subject(), actor.member_key(), |_| true)
+        self.unsubscribe_recipient(&actor.recipient())
     }
 
     /// Like [`unsubscribe`](Self::unsubscribe), but takes a type-erased recipient.
     pub fn unsubscribe_recipient(&self, recipient: &Recipient<M>) -> bool {
-        self.registry
-            .remove(&self.subject(), recipient.key(), |_| true)
+        let key = recipient.to_subscriber().key();
+        self.registry.remove(&self.subject(), key, |_| true)
     }
 
     /// Returns statistics since the topic was created.
@@ -407,14 +406,13 @@ impl<M: Clone + Send + 'static> TopicPattern<M> {
 
     /// Unsubscribes an actor from this pattern. Returns `false` if it was not subscribed.
     pub fn unsubscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> bool {
-        self.registry
-            .remove(&self.subject(), actor.member_key(), |_| true)
+        self.unsubscribe_recipient(&actor.recipient())
     }
 
     /// Like [`unsubscribe`](Self::unsubscribe), but takes a type-erased recipient.
     pub fn unsubscribe_recipient(&self, recipient: &Recipient<M>) -> bool {
-        self.registry
-            .remove(&self.subject(), recipient.key(), |_| true)
+        let key = recipient.to_subscriber().key();
+        self.registry.remove(&self.subject(), key, |_| true)
     }
 
     fn subject(&self) -> Subject {

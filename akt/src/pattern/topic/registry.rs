@@ -307,6 +307,7 @@ impl<M: Send + 'static> Registry<M> {
         {
             return Err(TopicError::NameInvalid(group.to_owned()));
         }
+        let recipient = recipient.to_subscriber();
         let id = self.next.fetch_add(1, Ordering::Relaxed);
         // A grain that subscribes again on its next node must not get a second copy from this one.
         let ended = recipient.subscription_end();

@@ -361,6 +361,10 @@ impl Inbound {
             .and_then(|name| name(call.method));
         let method = method.unwrap_or(UNKNOWN_METHOD);
         self.core.stats.messages_lost(1);
+        if reason == DeadLetterReason::Stopped {
+            let dropped = self.core.system().dropped();
+            dropped.add_refused(&|| actor.path().to_string());
+        }
         let letter = DeadLetter::new(actor.path(), actor.uid(), method, reason);
         self.core.system().note_dead_letter(letter);
     }

@@ -39,10 +39,6 @@ impl Schedules {
     /// Cancels all schedules and rejects new ones.
     pub(in crate::system) fn close(&self) {
         self.closed.store(true, Ordering::Release);
-        self.cancel_all();
-    }
-
-    pub(in crate::system) fn cancel_all(&self) {
         for entry in self.every() {
             entry.end();
         }

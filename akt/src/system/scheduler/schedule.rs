@@ -10,6 +10,7 @@ use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 
+use crate::actor::cell::progress::TickMode;
 use crate::actor::cell::services::{Services, TimerEvent};
 use crate::actor::{ActorPath, AnyRef, DeadLetter};
 use crate::base::panic::{catch, contain, discard};
@@ -212,11 +213,21 @@ impl Entry {
         if self.end_if_stopped() {
             return;
         }
-        if times > 0 {
+        let mode = self.tick_mode(&core);
+        if times > 0 && mode != TickMode::Skipped {
+            let _marked = mode.enter();
             self.send(&core, times);
         }
         if is_last {
             self.end();
+        }
+    }
+
+    fn tick_mode(&self, core: &Core) -> TickMode {
+        match &self.callee {
+            _ if self.repeating.is_none() => TickMode::Normal,
+            Callee::Local(actor) => core.tick_mode().for_recipient(actor.base()),
+            Callee::Elsewhere(_) | Callee::Watched(_) => core.tick_mode(),
         }
     }
 

@@ -2,35 +2,28 @@
 //!
 //! Work moves between queues: a handler tells another actor, or a producer delivers to its consumer.
 //! Draining each queue on its own would stop a recipient that is idle now and has work coming. So
-//! everything keeps running, and the drain proceeds in rounds. A round lists the busy queues, and
-//! waits until each has finished what it holds at that moment.
+//! everything keeps running, and the drain makes passes over all queues. A pass waits for each busy
+//! queue to empty. The work is done when two passes in a row find that nothing has happened.
 //!
-//! Work that only flows onward leaves its first queue empty after a round. If instead all queues of
-//! an earlier round are busy again, they feed each other or are fed from outside. They get one more
-//! round, for the follow-ups of their backlog, and are then no longer waited for.
-//!
-//! Timers, schedules and attached streams run during the first round, because a backlog may wait for a tick. Then they stop,
-//! since among many actors that tick at different times, each round would find another one busy.
+//! Repeating timers and schedules keep ticking, because accepted work may wait for a tick. But among
+//! actors that tick at different times, one may always be busy. So whatever a tick causes is
+//! [marked](TickMode), and ticks are skipped while only such work is left.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use crate::actor::AnyRef;
-use crate::actor::cell::progress::Progress;
-use crate::base::limits::SHUTDOWN_DRAIN_ROUNDS;
+use crate::actor::cell::progress::{Progress, TickMode};
+use crate::actor::{ActorPath, AnyRef};
+use crate::base::limits::SHUTDOWN_LISTED;
+use crate::base::panic::contain;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::system::ActorSystem;
 use crate::system::core::Core;
 use crate::system::inspect::{Walk, Walker};
 
-/// How many rounds wait for queues that keep filling, after the first.
-const REPEATS: u32 = 1;
-
-/// How often a wait yields without seeing progress before it sleeps. It cannot only sleep, because a
-/// paused clock does not advance while an actor keeps sending to itself.
+/// How often a pass yields before it sleeps, so that short work costs no time on the clock.
 const YIELDS: u32 = 256;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
@@ -48,20 +41,13 @@ pub(crate) enum Queue {
     Other(Arc<dyn Backlog>),
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum QueueId {
-    Mailbox(u64),
-    Background,
-    /// An address, which is not reused while a round holds the queue.
-    Other(usize),
-}
-
 impl Queue {
-    fn id(&self) -> QueueId {
+    /// Returns `true` if the latest work of the queue is what ticks have caused during the drain.
+    fn is_on_tick(&self, core: &Core) -> bool {
         match self {
-            Self::Mailbox(actor) => QueueId::Mailbox(actor.uid()),
-            Self::Background => QueueId::Background,
-            Self::Other(backlog) => QueueId::Other(Arc::as_ptr(backlog).addr()),
+            Self::Mailbox(actor) => actor.base().is_on_tick(),
+            Self::Background => core.tallies.is_background_of_ticks(),
+            Self::Other(_) => false,
         }
     }
 
@@ -85,97 +71,71 @@ impl ActorSystem {
     }
 }
 
-/// A queue that has unfinished work.
+/// A queue that had unfinished work when it was last read.
 struct Busy {
     queue: Queue,
-    /// The value of [`Progress::finished`] once that work has ended.
-    target: u64,
+    finished: u64,
 }
 
 /// What one pass over the queues has found.
 #[derive(Default)]
-struct Round {
+struct Pass {
     /// In the order of the pass, which a simulation can repeat.
     busy: Vec<Busy>,
-    ids: BTreeSet<QueueId>,
     /// The sum of [`Progress::finished`] over all queues.
     finished: u64,
 }
 
-impl Round {
-    fn includes(&self, other: &Self) -> bool {
-        let mut ids = other.ids.iter();
-        ids.all(|id| self.ids.contains(id))
-    }
-}
-
-/// How often each queue was busy again, together with all the others of an earlier round.
-#[derive(Default)]
-struct Repeats(BTreeMap<QueueId, u32>);
-
-impl Repeats {
-    fn is_endless(&self, queue: &Queue) -> bool {
-        let repeats = self.0.get(&queue.id());
-        repeats.is_some_and(|repeats| *repeats > REPEATS)
-    }
-
-    fn add(&mut self, repeated: &Round) {
-        for id in repeated.ids.iter() {
-            *self.0.entry(*id).or_default() += 1;
-        }
-    }
-}
-
-/// Waits until no accepted work is left, apart from work that keeps renewing itself.
+/// Waits until no accepted work is left.
 pub(super) async fn finish_accepted_work(core: &Core) {
-    let mut earlier: Vec<Round> = Vec::new();
-    let mut repeats = Repeats::default();
+    core.shutdown.set_tick_mode(TickMode::Marked);
     let mut finished_when_quiet = None;
-    for _ in 0..SHUTDOWN_DRAIN_ROUNDS {
-        let round = scan(core, &repeats);
-        if round.busy.is_empty() {
-            // A pass can miss a message that moves to a queue that it has already read. Then the next
-            // pass finds that message, or a higher sum.
-            if finished_when_quiet.replace(round.finished) == Some(round.finished) {
-                return;
-            }
+    loop {
+        let pass = scan(core);
+        if !wait_for(core, pass.busy).await {
+            finished_when_quiet = None;
             continue;
         }
 
-        if let Some(repeated) = earlier.iter().rev().find(|before| round.includes(before)) {
-            repeats.add(repeated);
+        // A pass can miss a message that moves to a queue that it has already read. Then the next
+        // pass finds that message, or a higher sum.
+        match finished_when_quiet.replace(pass.finished) {
+            Some(before) if before == pass.finished => return,
+            Some(_) => task::yield_now().await,
+            None => {}
         }
-        for busy in &round.busy {
-            if !repeats.is_endless(&busy.queue) {
-                wait_for(core, busy).await;
-            }
-        }
-        if earlier.is_empty() {
-            stop_ticks(core);
-        }
-        earlier.push(round);
     }
 }
 
-/// Handlers and start hooks can still set schedules, which they may not expect to fail.
-fn stop_ticks(core: &Core) {
-    let has_stopped = &core.shutdown.has_stopped_ticks;
-    has_stopped.store(true, Ordering::Relaxed);
-    core.schedules.cancel_all();
+/// Lists the actors that are busy. Those that only handle ticks are listed if there is no other.
+pub(super) fn busy_actors(core: &Core) -> Vec<ActorPath> {
+    let mut busy = scan(core).busy;
+    if busy.iter().any(|busy| !busy.queue.is_on_tick(core)) {
+        busy.retain(|busy| !busy.queue.is_on_tick(core));
+    }
+
+    let mut paths = BTreeSet::new();
+    for Busy { queue, .. } in busy {
+        if let Queue::Mailbox(actor) = queue
+            && paths.len() < SHUTDOWN_LISTED
+        {
+            // The key of a grain is formatted by user code.
+            contain(|| _ = paths.insert(actor.base().log_path()));
+        }
+    }
+    paths.into_iter().collect()
 }
 
-fn scan(core: &Core, repeats: &Repeats) -> Round {
-    let mut round = Round::default();
+fn scan(core: &Core) -> Pass {
+    let mut pass = Pass::default();
     let mut visit = |queue: Queue| {
-        if repeats.is_endless(&queue) {
-            return;
-        }
-        let progress = queue.progress(core);
-        round.finished = round.finished.wrapping_add(progress.finished);
-        if progress.unfinished > 0 {
-            let target = progress.finished + progress.unfinished;
-            round.ids.insert(queue.id());
-            round.busy.push(Busy { queue, target });
+        let Progress {
+            finished,
+            unfinished,
+        } = queue.progress(core);
+        pass.finished = pass.finished.wrapping_add(finished);
+        if unfinished > 0 {
+            pass.busy.push(Busy { queue, finished });
         }
     };
 
@@ -186,25 +146,49 @@ fn scan(core: &Core, repeats: &Repeats) -> Round {
         visit(Queue::Mailbox(actor));
     }
     visit(Queue::Background);
-    round
+    pass
 }
 
-async fn wait_for(core: &Core, busy: &Busy) {
-    let mut finished = 0;
-    let mut yields = 0;
-    loop {
-        let progress = busy.queue.progress(core);
-        if progress.unfinished == 0 || progress.finished >= busy.target {
-            return;
-        }
-        if std::mem::replace(&mut finished, progress.finished) != progress.finished {
-            yields = 0;
-        }
-        if yields < YIELDS {
-            yields += 1;
-            task::yield_now().await;
-        } else {
+/// Waits until each queue has been empty. Returns `true` if they had no work, and only skipped ticks.
+async fn wait_for(core: &Core, mut busy: Vec<Busy>) -> bool {
+    let mut is_quiet = true;
+    let mut must_sleep = !empties_soon(core, &busy).await;
+    while !busy.is_empty() {
+        if std::mem::replace(&mut must_sleep, true) {
             time::sleep(POLL_INTERVAL).await;
         }
+
+        let mut needs_ticks = false;
+        busy.retain_mut(|Busy { queue, finished }| {
+            let progress = queue.progress(core);
+            let has_advanced = std::mem::replace(finished, progress.finished) != progress.finished;
+            let is_busy = progress.unfinished > 0;
+            let is_on_tick = queue.is_on_tick(core);
+            needs_ticks |= (has_advanced || is_busy) && !is_on_tick;
+            is_quiet &= !has_advanced && is_on_tick;
+            is_busy
+        });
+        core.shutdown.set_tick_mode(if needs_ticks {
+            TickMode::Marked
+        } else {
+            TickMode::Skipped
+        });
     }
+    is_quiet
+}
+
+/// Returns `true` if each queue is empty after a few yields.
+async fn empties_soon(core: &Core, mut busy: &[Busy]) -> bool {
+    for _ in 0..YIELDS {
+        if busy.is_empty() {
+            break;
+        }
+        task::yield_now().await;
+        while let [first, rest @ ..] = busy
+            && first.queue.progress(core).unfinished == 0
+        {
+            busy = rest;
+        }
+    }
+    busy.is_empty()
 }

@@ -14,6 +14,8 @@ use crate::system::ActorSystem;
 #[derive(Default)]
 pub(crate) struct Dropped {
     is_counting: AtomicBool,
+    /// The actors have been told to stop.
+    is_stopping: AtomicBool,
     counted: Mutex<Counted>,
 }
 
@@ -27,6 +29,17 @@ struct Counted {
 impl Dropped {
     pub(super) fn begin(&self) {
         self.is_counting.store(true, Ordering::Release);
+    }
+
+    pub(super) fn begin_stop(&self) {
+        self.is_stopping.store(true, Ordering::Release);
+    }
+
+    /// Counts a tell that a stopped `recipient` has refused, if the shutdown is stopping the actors.
+    pub(crate) fn add_refused(&self, recipient: &dyn Fn() -> String) {
+        if self.is_stopping.load(Ordering::Acquire) {
+            self.add(1, recipient);
+        }
     }
 
     /// Counts work that `owner` has lost, if the system is shutting down. An ask does not belong here,

@@ -20,9 +20,13 @@ pub struct ShutdownReport {
     /// The top-level and named actors that did not stop in time, sorted by path. At most 32 are
     /// listed.
     pub not_stopped: Vec<ActorPath>,
-    /// The amount of accepted work that was not finished: tells, stashed messages, pipes, deferred
-    /// replies, copies of publishes, and messages of a producer that has no durable queue. A warning
-    /// names their owners.
+    /// The actors and grains that were still busy when the time for accepted work ran out, such as one
+    /// that keeps sending to itself, sorted by path. At most 32 are listed.
+    pub unfinished: Vec<ActorPath>,
+    /// The amount of accepted work that was not finished: tells, stashed messages, items taken from
+    /// attached streams, pipes, deferred replies, copies of publishes, and messages of a producer that has
+    /// no durable queue. A tell that is refused while the actors stop counts too. A warning names the
+    /// owners of that work.
     ///
     /// Queued asks are not counted, because their callers get an error.
     pub dropped: u64,
@@ -35,13 +39,14 @@ pub struct ShutdownReport {
 
 impl ShutdownReport {
     /// Returns `true` if all phases completed, every hook succeeded, every actor stopped in time, and
-    /// no accepted work was dropped.
+    /// all accepted work was finished in time.
     #[must_use]
     pub fn is_clean(&self) -> bool {
         let mut hooks = self.phases.iter().flat_map(|phase| &phase.hooks);
         self.is_complete
             && self.killed == 0
             && self.dropped == 0
+            && self.unfinished.is_empty()
             && hooks.all(|hook| hook.outcome == HookOutcome::Done)
     }
 
@@ -146,6 +151,9 @@ impl fmt::Display for ShutdownReport {
         )?;
         if self.dropped > 0 {
             write!(f, "\naccepted work dropped: {}", self.dropped)?;
+        }
+        for path in &self.unfinished {
+            write!(f, "\nnot finished in time: {path}")?;
         }
         for path in &self.not_stopped {
             write!(f, "\nnot stopped in time: {path}")?;

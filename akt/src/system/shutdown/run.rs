@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::future::{Future, poll_fn};
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use crate::actor::cell::progress::TickMode;
 use crate::actor::{ActorPath, AnyRef, StopKind};
 use crate::base::join::join_all;
 use crate::base::limits::{SHUTDOWN_KILL_GRACE, SHUTDOWN_LISTED, SHUTDOWN_PHASE_FACTOR};
@@ -19,7 +20,7 @@ use crate::base::text::Sanitized;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::system::core::Core;
-use crate::system::shutdown::drain::{Source, finish_accepted_work};
+use crate::system::shutdown::drain::{Source, busy_actors, finish_accepted_work};
 use crate::system::shutdown::dropped::Dropped;
 use crate::system::shutdown::hook::{OnFailure, ShutdownHook};
 use crate::system::shutdown::monitor::Monitor;
@@ -35,7 +36,8 @@ pub(in crate::system) struct Shutdown {
     hurry: watch::Sender<bool>,
     report: watch::Sender<Option<Arc<ShutdownReport>>>,
     is_signaled: AtomicBool,
-    pub(super) has_stopped_ticks: AtomicBool,
+    /// A [`TickMode`].
+    tick_mode: AtomicU8,
     /// One for each service that has queues to drain.
     pub(super) sources: Mutex<Vec<Source>>,
     pub(in crate::system) dropped: Arc<Dropped>,
@@ -51,7 +53,7 @@ impl Shutdown {
             hurry: watch::Sender::new(false),
             report: watch::Sender::new(None),
             is_signaled: AtomicBool::new(false),
-            has_stopped_ticks: AtomicBool::new(false),
+            tick_mode: AtomicU8::new(TickMode::Normal as u8),
             sources: Mutex::default(),
             dropped: Arc::default(),
             monitor: OnceLock::new(),
@@ -109,8 +111,16 @@ impl Shutdown {
         self.begun.subscribe()
     }
 
-    pub(in crate::system) fn has_stopped_ticks(&self) -> bool {
-        self.has_stopped_ticks.load(Ordering::Relaxed)
+    pub(in crate::system) fn tick_mode(&self) -> TickMode {
+        match self.tick_mode.load(Ordering::Relaxed) {
+            mode if mode == TickMode::Normal as u8 => TickMode::Normal,
+            mode if mode == TickMode::Marked as u8 => TickMode::Marked,
+            _ => TickMode::Skipped,
+        }
+    }
+
+    pub(super) fn set_tick_mode(&self, mode: TickMode) {
+        self.tick_mode.store(mode as u8, Ordering::Relaxed);
     }
 
     fn begin(&self) -> bool {
@@ -312,9 +322,17 @@ async fn actors(core: &Core, spec: &PhaseSpec, report: &mut ShutdownReport) {
     let limit = spec.deadline.unwrap_or(core.shutdown_timeout);
     let draining = time::within(limit, finish_accepted_work(core));
     if core.shutdown.unless_hurried(draining).await == Some(None) {
-        tracing::warn!(timeout = ?limit, "accepted work did not finish in time; stopping the actors");
+        report.unfinished = busy_actors(core);
+        let actors: Vec<_> = report.unfinished.iter().map(ToString::to_string).collect();
+        tracing::warn!(
+            timeout = ?limit,
+            actors = %Sanitized(&actors.join(", ")),
+            "accepted work did not finish in time; stopping the actors"
+        );
     }
 
+    core.shutdown.set_tick_mode(TickMode::Skipped);
+    core.shutdown.dropped.begin_stop();
     core.schedules.close();
     core.dead_letter_sink.expect();
     core.roots.close();

@@ -105,7 +105,9 @@ impl Turn<'_> {
             || !self.claim.is_queue_empty()
             || self.locked_mailbox().is_some_and(|side| side.len() > 0)
             || self.work_if_any().is_some_and(|work| {
-                work.has_outstanding() || (is_early && work.prevents_passivation())
+                work.has_outstanding()
+                    || work.timers.has_retry()
+                    || (is_early && work.prevents_passivation())
             })
             || self
                 .claim

@@ -104,13 +104,14 @@ impl Turn<'_> {
         }
     }
 
-    /// Counts the pipes and deferred replies that end with the actor.
+    /// Counts the pipes, deferred replies and items of streams that end with the actor.
     fn note_canceled_work(&mut self) {
-        let pipes = self.work_if_any().map_or(0, |work| {
+        let pending = self.work_if_any().map_or(0, |work| {
             let waits = work.waits.values();
             waits.filter(|wait| wait.is_accepted_work).count()
+                + work.timers.count_unfinished_items()
         });
-        let canceled = (pipes + self.claim.ctx().count_later()) as u64;
+        let canceled = (pending + self.claim.ctx().count_later()) as u64;
         if canceled > 0 {
             let base = self.base();
             contain(|| base.services().note_dropped(canceled, &|| base.log_path()));

@@ -9,6 +9,7 @@
 
 pub(super) mod exclusive;
 pub(crate) mod in_flight;
+pub(crate) mod stream_item;
 pub(crate) mod streams;
 pub(crate) mod timers;
 
@@ -104,7 +105,10 @@ impl Work {
 
     /// Returns `true` if pending work prevents passivation.
     pub(super) fn prevents_passivation(&self) -> bool {
-        self.has_outstanding() || self.backlog.has_unhandled() || self.backlog.in_stash() > 0
+        self.has_outstanding()
+            || self.backlog.has_unhandled()
+            || self.backlog.in_stash() > 0
+            || self.timers.has_retry()
     }
 
     /// Removes a wait. If it was the last exclusive one, deferred messages resume at the next
@@ -340,7 +344,9 @@ impl Turn<'_> {
         let method = message.method();
         self.tick_ends(kept.origin.timer);
         let was_asked = refused(AskFault::Rejected(name.into()), || drop(message));
-        if !was_asked || options.otherwise != WrongStatePolicy::Reject {
+        // The reply of a stream's item has no caller.
+        let has_caller = was_asked && kept.origin.timer == 0;
+        if !has_caller || options.otherwise != WrongStatePolicy::Reject {
             let base = self.base();
             let letter = DeadLetter::new(base.path(), base.uid, method, reason);
             base.services().dead_letter(letter);

@@ -16,6 +16,7 @@ use super::streams::Attachment;
 use crate::actor::cell::Parts;
 use crate::actor::cell::backlog::Origin;
 use crate::actor::cell::message::AnyMessage;
+use crate::actor::cell::progress::TickMode;
 use crate::actor::cell::services::{Services, TimerEvent};
 use crate::actor::cell::turn::Turn;
 use crate::base::catch_up::MissedTickPolicy;
@@ -93,7 +94,7 @@ pub(crate) struct Timer {
     pub(crate) action: Action,
     pub(crate) trigger: Trigger,
     pub(crate) catch_up: MissedTickPolicy,
-    /// A stream has none.
+    /// A stream has one only for a retry.
     pub(crate) timer_id: Option<TimerId>,
     /// The number of its ticks that are deferred.
     pub(crate) waiting: u32,
@@ -108,6 +109,10 @@ impl Timer {
             timer_id: None,
             waiting: 0,
         }
+    }
+
+    fn needs_retry(&self) -> bool {
+        matches!(&self.trigger, Trigger::Stream(stream) if stream.needs_retry())
     }
 
     pub(crate) fn cancel_event(&self, services: &dyn Services) {
@@ -269,6 +274,22 @@ impl Timers {
         }
     }
 
+    fn streams(&self) -> impl Iterator<Item = &Timer> {
+        let streams = self.by_key.range(Key::FIRST_STREAM..);
+        streams.filter_map(|(_, number)| Some(&self.by_number.get(*number)?.1))
+    }
+
+    /// Returns `true` if an item of a stream waits for a retry.
+    pub(in crate::actor::cell) fn has_retry(&self) -> bool {
+        self.streams().any(Timer::needs_retry)
+    }
+
+    /// Returns the number of items that were taken from streams, and wait for their handler or a retry.
+    pub(in crate::actor::cell) fn count_unfinished_items(&self) -> usize {
+        let is_unfinished = |timer: &&Timer| timer.waiting > 0 || timer.needs_retry();
+        self.streams().filter(is_unfinished).count()
+    }
+
     fn is_stream(&self, number: u64) -> bool {
         let entry = self.by_number.get(number);
         entry.is_some_and(|(key, _)| key.is_stream())
@@ -376,10 +397,6 @@ impl Turn<'_> {
         else {
             return;
         };
-        if self.base().services().has_stopped_ticks() {
-            return self.keep_timer(number, key, timer);
-        }
-
         let ticks = match &mut timer.trigger {
             Trigger::Once => return self.fire_once(number, key, timer),
             Trigger::Stream(_) => return self.poll_stream(number, key, timer),
@@ -404,6 +421,16 @@ impl Turn<'_> {
         let actor = self.claim.to_any_ref();
         let event = TimerEvent::Timer { actor, number };
         timer.timer_id = Some(self.base().services().set_timer_event(next_due, event));
+
+        let base = self.base();
+        let mode = base.services().tick_mode().for_recipient(base);
+        if mode != TickMode::Normal {
+            base.note_tick();
+        }
+        if mode == TickMode::Skipped {
+            return self.keep_timer(number, key, timer);
+        }
+        let _marked = mode.enter();
         self.fire_repeating(number, key, timer, ticks.times);
     }
 
