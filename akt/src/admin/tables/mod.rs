@@ -33,6 +33,7 @@ pub(super) const TABLES: &[&Table] = &[
     &counters::KINDS,
     &counters::HTTP_REQUESTS,
     &counters::HTTP_CONNECTIONS,
+    &rankings::BUSIEST,
     &rankings::MAILBOXES,
     &rankings::RESTARTS,
     &dead_letters::DEAD_LETTERS,

@@ -1,10 +1,26 @@
-//! The tables of the deepest mailboxes and the most restarts.
+//! The tables of the busiest grains, the deepest mailboxes and the most restarts.
 
 use super::table::{Scope, Table};
 use crate::admin::rows::{Column, Format, NODE};
 
 const ACTOR: Column = Column::new("path", "Actor", Format::Path);
 const KIND: Column = Column::new("kind", "Kind", Format::Text);
+
+pub(super) const BUSIEST: Table = Table {
+    name: "busiest",
+    title: "Busiest grains",
+    description: "The grains that handle the most messages, counted over half a second.",
+    columns: &[
+        Column::new("path", "Grain", Format::Path),
+        KIND,
+        NODE,
+        Column::new("rate", "Messages/s", Format::Rate),
+        Column::new("mailbox", "Mailbox", Format::Count),
+    ],
+    sort: "rate",
+    scope: Scope::EachMember,
+    rows: |state| Box::pin(state.rankings.traffic(&state.system)),
+};
 
 pub(super) const MAILBOXES: Table = Table {
     name: "mailboxes",
@@ -19,7 +35,7 @@ pub(super) const MAILBOXES: Table = Table {
     ],
     sort: "mailbox",
     scope: Scope::EachMember,
-    rows: |state| Box::pin(state.rankings.read(&state.system, |scan| &scan.mailboxes)),
+    rows: |state| Box::pin(state.rankings.queues(&state.system, |scan| &scan.mailboxes)),
 };
 
 pub(super) const RESTARTS: Table = Table {
@@ -35,5 +51,5 @@ pub(super) const RESTARTS: Table = Table {
     ],
     sort: "restarts",
     scope: Scope::EachMember,
-    rows: |state| Box::pin(state.rankings.read(&state.system, |scan| &scan.restarts)),
+    rows: |state| Box::pin(state.rankings.queues(&state.system, |scan| &scan.restarts)),
 };

@@ -67,7 +67,7 @@ pub(crate) enum Command {
 pub(crate) enum ClusterCommand {
     /// List the members and their state.
     Members,
-    /// Show the busiest handlers and the deepest mailboxes.
+    /// Show the busiest handlers and grains, and the deepest mailboxes.
     Top {
         /// The number of rows in each table.
         #[arg(long, default_value_t = 10, value_parser = value_parser!(u16).range(1..=1000))]

@@ -187,23 +187,26 @@ fn check(page: &Value) -> Result {
 async fn top(client: &Client, limit: u16, prefix: &str, output: Output) -> Result {
     let limit = limit.to_string();
     let params = [("limit", Some(limit.as_str()))];
-    let (handlers, mailboxes) = tokio::try_join!(
+    let (handlers, grains, mailboxes) = tokio::try_join!(
         client.get("tables/handlers", &params),
+        client.get("tables/busiest", &params),
         client.get("tables/mailboxes", &params)
     )?;
     output::write(prefix)?;
     output.print(
-        &json!({ "handlers": handlers, "mailboxes": mailboxes }),
+        &json!({ "handlers": handlers, "grains": grains, "mailboxes": mailboxes }),
         || {
             [
                 output::table(&handlers),
+                vec![String::new()],
+                output::table(&grains),
                 vec![String::new()],
                 output::table(&mailboxes),
             ]
             .concat()
         },
     )?;
-    check(&handlers).and(check(&mailboxes))
+    check(&handlers).and(check(&grains)).and(check(&mailboxes))
 }
 
 fn names(nodes: &[Value]) -> String {
