@@ -108,10 +108,18 @@ impl InMemory {
 #[derive(Default)]
 struct Follower {
     next: u64,
+    /// Repairing a cache must not open the log again.
+    #[transient]
+    cached_next: u64,
 }
 
 #[handlers]
 impl Follower {
+    #[on(abort)]
+    fn repair(&mut self) {
+        self.cached_next = self.next;
+    }
+
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) {
         let lines = stream::iter(self.next..*ctx.key());
@@ -121,6 +129,7 @@ impl Follower {
     #[handler]
     fn apply(&mut self, line: Line, ctx: &mut Ctx<Self>) -> Result<(), LineError> {
         self.next = line.0 + 1;
+        self.cached_next = self.next;
         Plan::handle(&ctx.system(), line.0)
     }
 
