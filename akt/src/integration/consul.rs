@@ -15,7 +15,13 @@ use super::{Secret, Tls, client};
 use crate::base::time;
 use crate::cluster::discovery::{Addresses, Discovery, DiscoveryError, Registration};
 
-/// Registers the node with a Consul agent and watches the healthy instances of its cluster.
+/// The check by which Consul's servers report that an agent has failed. That agent no longer
+/// expires the checks of its services.
+const AGENT_CHECK: &str = "serfHealth";
+
+/// Registers the node with a Consul agent and watches the running instances of its cluster.
+///
+/// Other checks of a host, such as that of its disk, do not hide its nodes.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Consul {
@@ -78,7 +84,7 @@ impl Consul {
         self.register(&http, &local, token.clone()).await?;
         tokio::select! {
             error = self.keep_alive(&http, &local, token) => error,
-            error = self.follow(&http, &local.cluster, output) => error,
+            error = self.follow(&http, &local, output) => error,
         }
     }
 
@@ -128,15 +134,27 @@ impl Consul {
     }
 
     /// Publishes the result of each blocking query.
-    async fn follow(&self, http: &Http, cluster: &str, mut output: Output) -> Result<Infallible> {
-        // Consul adds up to a sixteenth as jitter, which must fit in the request timeout.
-        let wait = self.ttl.min(Duration::from_secs(60));
+    ///
+    /// Consul omits what a token may not read, so a list is complete only if it has the local node.
+    /// The agent needs a moment to copy a registration to the catalog.
+    async fn follow(
+        &self,
+        http: &Http,
+        local: &Registration,
+        mut output: Output,
+    ) -> Result<Infallible> {
+        let patience = self.ttl.min(client::REQUEST_TIMEOUT);
+        let mut missing_since = None::<time::Instant>;
         let mut index = 0_u64;
         loop {
+            let wait = match missing_since {
+                Some(_) => Duration::from_secs(1),
+                // Consul adds up to a sixteenth as jitter, which must fit in the request timeout.
+                None => self.ttl.min(Duration::from_secs(60)),
+            };
             let service = &self.service;
             let seconds = wait.as_secs();
-            let path =
-                format!("/v1/health/service/{service}?passing&index={index}&wait={seconds}s");
+            let path = format!("/v1/health/service/{service}?index={index}&wait={seconds}s");
             let token = self.authorization().await?;
             let response = http.send(Method::GET, &path, token, None, wait).await?;
             let response = response.success().await?;
@@ -147,11 +165,20 @@ impl Consul {
                 .filter(|&next| next >= index)
                 .unwrap_or(0);
             let entries: Vec<Entry> = response.json().await?;
-            let list = entries
+            let list: Vec<_> = entries
                 .iter()
-                .filter_map(|entry| entry.address_in(cluster))
+                .filter(|entry| entry.is_running())
+                .filter_map(|entry| entry.address_in(&local.cluster))
                 .collect();
-            output.publish(list).await?;
+            if list.contains(&local.address) {
+                missing_since = None;
+                output.publish(list).await?;
+            } else if time::now() - *missing_since.get_or_insert_with(time::now) >= patience {
+                return Err(DiscoveryError::unavailable(format!(
+                    "Consul does not list this node as an instance of {service:?}; check that its \
+                     agent is healthy, and that the token has the permission to read nodes"
+                )));
+            }
             time::sleep(WATCH_PAUSE).await;
         }
     }
@@ -198,17 +225,35 @@ async fn put(
 #[serde(rename_all = "PascalCase")]
 struct Entry {
     service: Service,
+    checks: Option<Vec<Check>>,
+}
+
+#[derive(Deserialize)]
+struct Check {
+    #[serde(rename = "CheckID")]
+    id: String,
+    #[serde(rename = "Status")]
+    status: String,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "PascalCase")]
 struct Service {
+    #[serde(rename = "ID")]
+    id: String,
     address: String,
     port: u16,
     meta: Value,
 }
 
 impl Entry {
+    fn is_running(&self) -> bool {
+        let own = format!("service:{}", self.service.id);
+        let mut checks = self.checks.iter().flatten();
+        !checks
+            .any(|check| check.status != "passing" && (check.id == own || check.id == AGENT_CHECK))
+    }
+
     fn address_in(&self, cluster: &str) -> Option<SocketAddr> {
         let address = SocketAddr::new(self.service.address.parse().ok()?, self.service.port);
         (self.service.meta.get("akt_cluster")? == cluster).then_some(address)

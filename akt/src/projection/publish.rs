@@ -146,7 +146,8 @@ impl<K, T> fmt::Debug for Payload<K, T> {
 impl<K: GrainKey, T: 'static> Projection<K, T> {
     /// Creates a projection that publishes each event at least once, in order per entity.
     ///
-    /// The offset advances only after the broker has stored the message, so an outage loses nothing.
+    /// The offset advances only after the broker has acknowledged the message, so an outage loses only
+    /// what the broker itself loses.
     pub fn publish(
         name: &'static str,
         feed: Feed<K, T>,

@@ -7,6 +7,8 @@ use akt::datacenter::{
 };
 use akt::integration::etcd::{EtcdConfig, EtcdControlPlane};
 use akt::integration::nats::{NatsConfig, NatsControlPlane};
+use futures_util::StreamExt;
+use serde_json::json;
 
 use crate::datacenter::fixtures::*;
 use crate::discovery::server::{Server, free_port};
@@ -115,4 +117,32 @@ async fn nats() {
         ));
     }
     survives_data_loss(&mut server, READY, plane).await;
+}
+
+/// A replicated bucket of NATS 2.14 has a second code for a lost race. NATS 2.9 never sends it, so a
+/// fake takes the bucket's place.
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn nats_tells_a_lost_race_from_a_failure() {
+    let port = free_port();
+    let mut server = Server::new(format!("nats-server -a 127.0.0.1 -p {port} -js -sd data"));
+    server.start("Server is ready").await;
+    let url = format!("nats://127.0.0.1:{port}");
+    let plane = NatsControlPlane::new(NatsConfig::new([&url])).bucket("race");
+    plane.list().await.unwrap();
+    let options = async_nats::ConnectOptions::new().tls_optional();
+    let fake = options.connect(&url).await.unwrap();
+    let mut writes = fake.subscribe("$KV.race.>").await.unwrap();
+    let context = async_nats::jetstream::new(fake.clone());
+    context.delete_stream("KV_race").await.unwrap();
+
+    for (code, expected) in [(10071, Some(false)), (10164, Some(false)), (10077, None)] {
+        let refuse = async {
+            let inbox = writes.next().await.unwrap().reply.unwrap();
+            let reply = json!({ "error": { "code": 400, "err_code": code, "description": "no" } });
+            fake.publish(inbox, reply.to_string().into()).await.unwrap();
+        };
+        let (written, ()) = tokio::join!(plane.put("eu", b"", Some(1)), refuse);
+        assert_eq!(written.ok(), expected, "{code}");
+    }
 }

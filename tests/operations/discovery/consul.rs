@@ -1,11 +1,15 @@
 //! Discovery against a Consul agent with TLS and ACLs.
 
+use std::time::Duration;
+
 use akt::integration::Secret;
 use akt::integration::consul::Consul;
 use serde_json::{Value, json};
 
 use crate::discovery::server::{Server, curl, eventually, free_port, tls};
-use crate::discovery::watch::{TTL, Watch, address, assert_fails, check_membership, node, pair};
+use crate::discovery::watch::{
+    TTL, Watch, address, assert_fails, check_membership, first, node, pair,
+};
 
 const READY: &str = "New leader elected";
 
@@ -99,4 +103,47 @@ async fn rotated_token_is_used() {
     two.expect(&[1, 2].map(address)).await;
     one.stop().await;
     two.expect(&[address(2)]).await;
+}
+
+#[tokio::test]
+#[ignore = "needs .ci/services"]
+async fn only_a_failed_node_or_agent_is_hidden() {
+    let (_server, url) = start().await;
+    let put = async |path: &str, body| {
+        let reply = curl("PUT", &format!("{url}/v1/{path}"), "admin", body).await;
+        reply.unwrap()
+    };
+    let disk = json!({ "Name": "disk", "TTL": "1h", "Status": "warning" });
+    put("agent/check/register", disk).await;
+    // These hosts exist only in the catalog.
+    for (host, check, status) in [
+        (2, "disk", "warning"),
+        (3, "disk", "critical"),
+        (4, "serfHealth", "critical"),
+        (5, "service:akt-5", "critical"),
+    ] {
+        let ip = address(host).ip();
+        let service = json!({
+            "ID": format!("akt-{host}"), "Service": "akt", "Address": ip, "Port": 7000,
+            "Meta": { "akt_cluster": node(host).cluster },
+        });
+        let check = json!({ "CheckID": check, "Name": check, "Status": status });
+        let entry = json!({ "Node": format!("host-{host}"), "Address": ip, "Service": service, "Check": check });
+        put("catalog/register", entry).await;
+    }
+    let consul = Consul::new(&url).tls(tls());
+    let list = first(&consul.clone().token("admin")).await;
+    assert_eq!(list.unwrap(), [1, 2, 3].map(address));
+
+    // Without the permission to read nodes, Consul replies with an empty list.
+    let policy = json!({ "Name": "blind", "Rules": r#"service "akt" { policy = "write" }"# });
+    put("acl/policy", policy).await;
+    let token = put("acl/token", json!({ "Policies": [{ "Name": "blind" }] })).await;
+    let token: Value = serde_json::from_str(&token).unwrap();
+    let blind = consul.token(token["SecretID"].as_str().unwrap());
+    assert_fails!(
+        blind.ttl(Duration::from_secs(2)),
+        Unavailable,
+        "permission to read nodes"
+    );
 }

@@ -8,6 +8,7 @@ mod config;
 mod consul;
 mod dns;
 mod etcd;
+mod failover;
 mod fake_http;
 #[cfg(target_os = "linux")]
 mod kubernetes;
@@ -16,5 +17,8 @@ mod manifests;
 #[cfg(target_os = "linux")]
 mod mdns;
 mod nats;
+#[cfg(target_os = "linux")]
+mod resolv_conf;
 pub mod server;
+pub mod tls_proxy;
 mod watch;

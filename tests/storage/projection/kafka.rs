@@ -187,7 +187,10 @@ async fn publisher_follows_a_change_of_leader() {
     let first = Broker::first().await;
     let mut second = Broker::start(2, first.controller.clone()).await;
     first.admin("create 4 2").await;
-    let config = KafkaConfig::new([&second.plain, &first.plain]);
+    // One listed broker is down, and one accepts connections but never replies.
+    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let silent_address = silent.local_addr().unwrap().to_string();
+    let config = KafkaConfig::new([&address(9600), &silent_address, &second.plain, &first.plain]);
     let (node, projection) = publish_json(KafkaPublisher::new(config, TOPIC)).await;
     deposit_to_all(&node, 0..10).await;
     caught_up(&projection).await;

@@ -5,6 +5,8 @@ pub(super) mod broker;
 #[cfg(feature = "__http")]
 pub(super) mod http;
 mod secret;
+#[cfg(any(feature = "etcd", feature = "kafka", feature = "nats"))]
+pub(super) mod servers;
 mod tls;
 
 use std::fmt::Display;

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use futures_util::future::select_ok;
 use hyper::Method;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
+use crate::base::time;
 use crate::cluster::discovery::DiscoveryError;
 use crate::integration::client::http::{Http, Response};
+use crate::integration::client::servers::{CONNECT_TIMEOUT, connect_to_any};
 use crate::integration::provider::Result;
 use crate::integration::{Secret, Tls};
 
@@ -49,9 +50,9 @@ impl EtcdConfig {
         }
         let mut probes = Vec::new();
         for url in &self.endpoints {
-            probes.push(Box::pin(probe(Http::new(url, self.tls.as_ref()).await?)));
+            probes.push(probe(url, Http::new(url, self.tls.as_ref()).await?));
         }
-        let (http, _) = select_ok(probes).await?;
+        let http = connect_to_any(probes).await?;
         let client = Client {
             http,
             user: self.user.clone(),
@@ -63,9 +64,11 @@ impl EtcdConfig {
 }
 
 /// Succeeds if the member is part of a quorum.
-async fn probe(http: Http) -> Result<Http> {
+async fn probe(url: &str, http: Http) -> Result<Http> {
     let health = http.send(Method::GET, "/health", None, None, Duration::ZERO);
-    health.await?.success().await?;
+    let timed_out = || DiscoveryError::unavailable(format!("{url}: timed out"));
+    let response = time::within(CONNECT_TIMEOUT, health).await;
+    response.ok_or_else(timed_out)??.success().await?;
     Ok(http)
 }
 

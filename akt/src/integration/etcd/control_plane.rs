@@ -114,6 +114,8 @@ impl ControlPlane for EtcdControlPlane {
             // "0" is the character after "/".
             let range = json!({ "key": self.key("/"), "range_end": self.key("0"), "limit": DATACENTERS + 1 });
             let reply = self.call("/v3/kv/range", range).await?;
+            // The gateway omits an empty list, so only the header shows that this is a list at all.
+            field(&reply, "/header/revision")?;
             let stored = reply
                 .get("kvs")
                 .and_then(Value::as_array)

@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::select_ok;
-use futures_util::{FutureExt, TryFutureExt};
 use rskafka::protocol::error::Error::{TopicAuthorizationFailed, UnknownTopicOrPartition};
 use rskafka::protocol::messages::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use rskafka::protocol::primitives::{Boolean, String_};
@@ -12,8 +10,10 @@ use rskafka::protocol::primitives::{Boolean, String_};
 use super::KafkaConfig;
 use super::connector::Connector;
 use super::leader::Leader;
+use crate::cluster::discovery::DiscoveryError;
 use crate::integration::client::broker::{in_time, unavailable};
 use crate::integration::client::check_no_credentials;
+use crate::integration::client::servers::{cause, connect_to_any};
 use crate::projection::{BoxError, BrokerMessage, PublishError};
 use crate::wire::stable_id;
 
@@ -40,10 +40,12 @@ impl Producer {
         let mut requests = Vec::new();
         for broker in &config.brokers {
             let request = metadata(&connector, broker, &topic);
-            let named = request.map_err(move |error| BoxError::from(format!("{broker}: {error}")));
-            requests.push(named.boxed());
+            requests.push(async move {
+                let named = |error| DiscoveryError::unavailable(format!("{broker}: {error}"));
+                in_time(request).await.flatten().map_err(named)
+            });
         }
-        let metadata = in_time(select_ok(requests)).await??.0;
+        let metadata = connect_to_any(requests).await.map_err(cause)?;
         Self::new(&connector, &topic, &metadata)
     }
 

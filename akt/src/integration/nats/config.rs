@@ -1,9 +1,11 @@
 //! Connection settings for NATS.
 
-use async_nats::{Client, ConnectErrorKind, ConnectOptions, ServerAddr};
+use async_nats::{ConnectOptions, ServerAddr};
 
+use super::connection::Connection;
 use crate::cluster::discovery::DiscoveryError;
-use crate::integration::client::{REQUEST_TIMEOUT, check_no_credentials};
+use crate::integration::client::check_no_credentials;
+use crate::integration::client::servers::connect_to_any;
 use crate::integration::provider::Result;
 use crate::integration::{Secret, Tls};
 
@@ -16,6 +18,7 @@ pub struct NatsConfig {
     servers: Vec<String>,
     auth: Option<Auth>,
     tls: Option<Tls>,
+    is_tls_first: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -28,11 +31,14 @@ enum Auth {
 
 impl NatsConfig {
     /// Takes server URLs such as `nats://127.0.0.1:4222`. The scheme `tls` requires TLS.
+    ///
+    /// A client uses any one of the servers that accepts it.
     pub fn new(servers: impl IntoIterator<Item: Into<String>>) -> Self {
         Self {
             servers: servers.into_iter().map(Into::into).collect(),
             auth: None,
             tls: None,
+            is_tls_first: false,
         }
     }
 
@@ -66,8 +72,15 @@ impl NatsConfig {
         self
     }
 
+    /// Requires TLS, and begins its handshake before the server's greeting. A server with
+    /// `handshake_first` needs this, as does a proxy that terminates TLS.
+    pub fn tls_first(mut self) -> Self {
+        self.is_tls_first = true;
+        self
+    }
+
     /// Connects with these settings added to `options`.
-    pub(super) async fn connect(&self, options: ConnectOptions) -> Result<Client> {
+    pub(super) async fn connect(&self, options: ConnectOptions) -> Result<Connection> {
         if self.servers.is_empty() {
             return Err(DiscoveryError::config("no NATS server given"));
         }
@@ -92,26 +105,21 @@ impl NatsConfig {
                 .credentials(&format!("{}\n", text.read().await?))
                 .map_err(DiscoveryError::config)?,
         };
-        let options = if self.tls.is_some() || servers.iter().any(ServerAddr::tls_required) {
+        let options = if self.is_tls_first {
+            options.tls_first()
+        } else if self.tls.is_some() || servers.iter().any(ServerAddr::tls_required) {
             options.require_tls(true)
         } else {
             options.tls_optional()
         };
         // The library's default configuration panics if a program links two rustls providers.
         let tls = self.tls.clone().unwrap_or_default().load().await?;
-        let options = options
-            .name("akt")
-            .tls_client_config(tls)
-            .connection_timeout(REQUEST_TIMEOUT);
-        Box::pin(options.connect(servers)).await.map_err(|error| {
-            let message = format!("{}: {error}", self.servers.join(", "));
-            match error.kind() {
-                ConnectErrorKind::AuthorizationViolation => DiscoveryError::denied(message),
-                ConnectErrorKind::Authentication
-                | ConnectErrorKind::Configuration
-                | ConnectErrorKind::ServerParse => DiscoveryError::config(message),
-                _ => DiscoveryError::unavailable(message),
-            }
-        })
+        let options = options.tls_client_config(tls);
+        // The library would try the servers in turn, and report only the last error.
+        let mut attempts = Vec::new();
+        for (url, server) in self.servers.iter().zip(servers) {
+            attempts.push(Connection::open(url, server, options.clone()));
+        }
+        connect_to_any(attempts).await
     }
 }

@@ -1,19 +1,19 @@
 //! The NATS control plane: a JetStream key-value bucket whose maximum age is the lease.
 
+use std::error::Error;
 use std::fmt::{self, Display};
 use std::time::Duration;
 
 use async_nats::ConnectOptions;
-use async_nats::jetstream::kv::{
-    CreateErrorKind, EntryErrorKind, Operation, Store, UpdateErrorKind,
-};
-use async_nats::jetstream::{self, stream};
+use async_nats::jetstream::kv::{CreateErrorKind, EntryErrorKind, Operation, Store};
+use async_nats::jetstream::{self, ErrorCode, stream};
 use bytes::Bytes;
 use futures_core::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 
 use super::NatsConfig;
+use super::connection::Connection;
 use crate::base::join::try_join_all;
 use crate::base::limits::DATACENTERS;
 use crate::datacenter::{ControlPlane, ControlPlaneError, Entry};
@@ -30,7 +30,13 @@ pub struct NatsControlPlane {
     ttl: Duration,
     replicas: usize,
     /// Kept only after a success, so that a failure reconnects with fresh credentials.
-    store: Mutex<Option<Store>>,
+    session: Mutex<Option<Session>>,
+}
+
+/// A connection, and its handle for the bucket.
+struct Session {
+    connection: Connection,
+    store: Store,
 }
 
 fn unavailable(error: impl Display) -> ControlPlaneError {
@@ -45,7 +51,7 @@ impl NatsControlPlane {
             bucket: "akt_datacenters".to_owned(),
             ttl: Duration::from_secs(15),
             replicas: 1,
-            store: Mutex::default(),
+            session: Mutex::default(),
         }
     }
 
@@ -68,15 +74,23 @@ impl NatsControlPlane {
         self
     }
 
-    async fn take_store(&self) -> Result<Store> {
-        let kept = self.store.lock().take();
-        match kept {
-            Some(store) => Ok(store),
-            None => Box::pin(self.connect()).await,
-        }
+    /// Runs `requests` on the kept connection, or on a new one.
+    async fn with_store<T, F>(&self, requests: impl FnOnce(Store) -> F) -> Result<T>
+    where
+        F: Future<Output = Result<T>>,
+    {
+        let kept = self.session.lock().take();
+        let session = match kept {
+            Some(session) => session,
+            None => Box::pin(self.connect()).await?,
+        };
+        let requests = Box::pin(requests(session.store.clone()));
+        let output = session.connection.unless_denied(requests).await??;
+        *self.session.lock() = Some(session);
+        Ok(output)
     }
 
-    async fn connect(&self) -> Result<Store> {
+    async fn connect(&self) -> Result<Session> {
         check_duration("ttl", self.ttl, 2)?;
         let bucket = &self.bucket;
         let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
@@ -85,11 +99,15 @@ impl NatsControlPlane {
                 "invalid NATS bucket {bucket:?}"
             )));
         }
-        let client = self
-            .config
-            .connect(ConnectOptions::new().max_reconnects(1))
-            .await?;
-        let context = jetstream::new(client);
+        let connection = self.config.connect(ConnectOptions::new()).await?;
+        let context = jetstream::new(connection.client.clone());
+        let opened = Box::pin(self.open_bucket(context));
+        let store = connection.unless_denied(opened).await??;
+        Ok(Session { connection, store })
+    }
+
+    async fn open_bucket(&self, context: jetstream::Context) -> Result<Store> {
+        let bucket = &self.bucket;
         // `create_key_value` does not work with NATS 2.9, and would allow stale reads from replicas.
         let stream = context.get_or_create_stream(stream::Config {
             name: format!("KV_{bucket}"),
@@ -124,8 +142,7 @@ impl ControlPlane for NatsControlPlane {
     }
 
     fn list(&self) -> BoxFuture<'_, Result<Vec<Entry>>> {
-        Box::pin(async {
-            let store = self.take_store().await?;
+        Box::pin(self.with_store(|store| async move {
             // Unlike `keys`, this creates no consumer.
             let subjects = store
                 .stream
@@ -139,9 +156,8 @@ impl ControlPlane for NatsControlPlane {
                 reads.push(read(&store, subject.replacen(&store.prefix, "", 1)));
             }
             let entries = try_join_all(reads).await?;
-            *self.store.lock() = Some(store);
             Ok(entries.into_iter().flatten().collect())
-        })
+        }))
     }
 
     fn put<'a>(
@@ -150,22 +166,33 @@ impl ControlPlane for NatsControlPlane {
         value: &'a [u8],
         expected: Option<u64>,
     ) -> BoxFuture<'a, Result<bool>> {
-        Box::pin(async move {
-            let store = self.take_store().await?;
+        Box::pin(self.with_store(move |store| async move {
             let value = Bytes::copy_from_slice(value);
-            let is_written = match expected {
+            match expected {
                 None => match store.create(name, value).await {
-                    Err(error) if error.kind() == CreateErrorKind::AlreadyExists => false,
-                    created => created.map(|_| true).map_err(unavailable)?,
+                    Err(error) if error.kind() == CreateErrorKind::AlreadyExists => Ok(false),
+                    created => is_written(created),
                 },
-                Some(version) => match store.update(name, value, version).await {
-                    Err(error) if error.kind() == UpdateErrorKind::WrongLastRevision => false,
-                    updated => updated.map(|_| true).map_err(unavailable)?,
-                },
-            };
-            *self.store.lock() = Some(store);
-            Ok(is_written)
-        })
+                Some(version) => is_written(store.update(name, value, version).await),
+            }
+        }))
+    }
+}
+
+/// Returns `false` if another write has come first. A replicated bucket has a second code for that,
+/// which the library does not recognize, and uses it while the other write is in progress.
+fn is_written(result: std::result::Result<u64, impl Error + 'static>) -> Result<bool> {
+    const LOST_RACE: [ErrorCode; 2] = [
+        ErrorCode::STREAM_WRONG_LAST_SEQUENCE,
+        ErrorCode::STREAM_WRONG_LAST_SEQUENCE_CONSTANT,
+    ];
+    let Err(error) = result else {
+        return Ok(true);
+    };
+    let mut causes = std::iter::successors(error.source(), |&cause| cause.source());
+    match causes.find_map(|cause| cause.downcast_ref::<jetstream::Error>()) {
+        Some(reported) if LOST_RACE.contains(&reported.error_code()) => Ok(false),
+        _ => Err(unavailable(&error)),
     }
 }
 

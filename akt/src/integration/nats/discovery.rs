@@ -8,12 +8,12 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use async_nats::{Client, ConnectOptions, Event, ServerError, Subscriber};
+use async_nats::{ConnectOptions, Subscriber};
 use futures_core::future::BoxFuture;
 use futures_util::StreamExt;
-use tokio::sync::mpsc;
 
 use super::NatsConfig;
+use super::connection::Connection;
 use crate::base::limits::DISCOVERY_ADDRESSES;
 use crate::base::time;
 use crate::cluster::discovery::{Addresses, Discovery, DiscoveryError, Registration};
@@ -113,29 +113,19 @@ impl Nats {
                 "invalid NATS subject {subject:?}"
             )));
         }
-        let (sender, failures) = mpsc::channel(1);
         let options = ConnectOptions::new()
             .subscription_capacity(DISCOVERY_ADDRESSES)
-            // The cluster reconnects with fresh credentials. Zero would mean no limit.
-            .max_reconnects(1)
-            .ignore_discovered_servers()
-            .event_callback(move |event| {
-                if let Some(error) = failure(event) {
-                    // Only the first failure matters.
-                    let _ = sender.try_send(error);
-                }
-                std::future::ready(())
-            });
-        let client = self.config.connect(options).await?;
-        let messages = client
+            .ignore_discovered_servers();
+        let connection = self.config.connect(options).await?;
+        let messages = connection
+            .client
             .subscribe(subject.clone())
             .await
             .map_err(DiscoveryError::unavailable)?;
         Ok(Session {
-            client,
+            connection,
             subject,
             messages,
-            failures,
         })
     }
 }
@@ -179,16 +169,18 @@ impl Kind {
 
 /// A connection that is subscribed to the cluster's subject.
 struct Session {
-    client: Client,
+    connection: Connection,
     subject: String,
     messages: Subscriber,
-    failures: mpsc::Receiver<DiscoveryError>,
 }
 
 impl Session {
     async fn send(&self, kind: Kind, address: SocketAddr) -> Result<()> {
         let payload = format!("{} {address}", kind.name());
-        let sent = self.client.publish(self.subject.clone(), payload.into());
+        let sent = self
+            .connection
+            .client
+            .publish(self.subject.clone(), payload.into());
         sent.await.map_err(DiscoveryError::unavailable)
     }
 
@@ -197,7 +189,7 @@ impl Session {
         loop {
             let message = tokio::select! {
                 biased;
-                Some(error) = self.failures.recv() => return Err(error),
+                error = self.connection.failed() => return Err(error),
                 message = self.messages.next() => message,
             };
             let message = message.ok_or_else(|| DiscoveryError::unavailable("NATS: closed"))?;
@@ -213,20 +205,6 @@ fn parse(payload: &[u8]) -> Option<(Kind, SocketAddr)> {
     let kinds = [Kind::Join, Kind::Alive, Kind::Leave];
     let kind = kinds.into_iter().find(|kind| kind.name() == name)?;
     Some((kind, address.parse().ok()?))
-}
-
-fn failure(event: Event) -> Option<DiscoveryError> {
-    let message = format!("NATS: {event}");
-    match event {
-        Event::Connected | Event::LameDuckMode => None,
-        Event::ServerError(ServerError::AuthorizationViolation) => {
-            Some(DiscoveryError::denied(message))
-        }
-        Event::ServerError(_) if message.to_lowercase().contains("permissions violation") => {
-            Some(DiscoveryError::denied(message))
-        }
-        _ => Some(DiscoveryError::unavailable(message)),
-    }
 }
 
 fn timed_out() -> DiscoveryError {

@@ -1,6 +1,7 @@
 //! Discovery through NATS. Requires the `nats` feature. Other features add a control plane and a JetStream publisher.
 
 mod config;
+mod connection;
 #[cfg(feature = "datacenter")]
 mod control_plane;
 mod discovery;

@@ -11,17 +11,19 @@ use futures_util::FutureExt;
 
 use super::NatsConfig;
 use crate::integration::client::broker::{Connection, in_time, unavailable};
+use crate::integration::client::servers::cause;
 use crate::projection::{BoxError, BrokerMessage, PublishError, Publisher};
 
 /// A [`Publisher`] for a NATS JetStream subject. A stream that captures the subject must exist.
 ///
 /// The message's ID is sent as `Nats-Msg-Id`, so the stream drops repeats within its duplicate
-/// window.
+/// window. JetStream acknowledges a message before it syncs it to disk, unless its server has
+/// `sync_interval: always`.
 #[derive(Debug)]
 pub struct JetStreamPublisher {
     config: NatsConfig,
     subject: String,
-    connection: Connection<Context>,
+    connection: Connection<Session>,
 }
 
 impl JetStreamPublisher {
@@ -35,10 +37,18 @@ impl JetStreamPublisher {
     }
 }
 
-async fn connect(config: NatsConfig) -> Result<Context, BoxError> {
-    // The projection retries, with a new connection. Zero would mean no limit.
-    let options = ConnectOptions::new().max_reconnects(1);
-    Ok(jetstream::new(config.connect(options).await?))
+/// A connection, and its handle for JetStream.
+struct Session {
+    connection: super::connection::Connection,
+    context: Context,
+}
+
+async fn connect(config: NatsConfig) -> Result<Session, BoxError> {
+    let connection = config.connect(ConnectOptions::new()).await.map_err(cause)?;
+    Ok(Session {
+        context: jetstream::new(connection.client.clone()),
+        connection,
+    })
 }
 
 impl Publisher for JetStreamPublisher {
@@ -52,11 +62,18 @@ impl Publisher for JetStreamPublisher {
         }
         let subject = self.subject.clone();
         let payload = message.payload;
-        let send = |context: Arc<Context>| async move {
-            let sent = context
-                .publish_with_headers(subject, headers, payload)
-                .await;
-            sent.map_err(classify)?.await.map(drop).map_err(classify)
+        let send = |session: Arc<Session>| async move {
+            let stored = async {
+                let sent = session
+                    .context
+                    .publish_with_headers(subject, headers, payload);
+                sent.await?.await.map(drop)
+            };
+            let stored = session.connection.unless_denied(stored).await;
+            stored
+                .map_err(cause)
+                .map_err(unavailable)?
+                .map_err(classify)
         };
         let connect = || connect(self.config.clone()).boxed();
         let sent = self.connection.send(connect, send);

@@ -1,16 +1,16 @@
 //! Discovery through DNS A, AAAA and SRV records. Requires the `dns` feature.
 
+mod resolver;
+
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use hickory_resolver::TokioResolver;
-use hickory_resolver::config::{NameServerConfig, ResolverConfig};
-use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use hickory_resolver::proto::rr::{Name, RData, RecordType};
 
+use self::resolver::{Lookups, Resolver};
 use super::provider::{self, Output, Result};
 use crate::base::time;
 use crate::cluster::discovery::{Addresses, Discovery, DiscoveryError, Registration};
@@ -21,7 +21,8 @@ const CONCURRENT_LOOKUPS: usize = 8;
 /// Finds nodes by polling a DNS name.
 ///
 /// Only addresses of the local node's IP version are listed, so a dual-stack host appears once.
-/// A name without records yields an empty list.
+/// The name servers are asked in order. A name without records yields an empty list, unless a
+/// server has failed.
 #[derive(Clone, Debug)]
 #[must_use]
 pub struct Dns {
@@ -57,7 +58,8 @@ impl Dns {
         self
     }
 
-    /// Adds a name server to use instead of the system's servers and search domains.
+    /// Adds a name server to use instead of the system's servers and search domains. The servers are
+    /// asked in the order in which they were added.
     pub fn name_server(mut self, address: SocketAddr) -> Self {
         self.servers.push(address);
         self
@@ -72,43 +74,22 @@ impl Dns {
             .ok()
             .filter(|name| name.num_labels() > 0)
             .ok_or_else(|| DiscoveryError::config(format!("invalid DNS name {:?}", self.name)))?;
-        let resolver = &self.resolver()?;
+        let resolver = Resolver::new(&self.servers)?;
         let mut known = Resolved::new();
         loop {
+            let mut lookups = resolver.lookups();
             let targets = match self.port {
                 Some(port) => vec![Target {
                     host: name.clone(),
                     port,
                 }],
-                None => srv_targets(resolver, &name).await?,
+                None => srv_targets(&mut lookups, &name).await?,
             };
-            known = resolve(resolver, targets, kind, known).await?;
+            known = resolve(&lookups, targets, kind, known).await?;
             let list: Vec<_> = known.values().flatten().copied().collect();
             output.publish(list).await?;
             time::sleep(self.interval).await;
         }
-    }
-
-    fn resolver(&self) -> Result<TokioResolver> {
-        let mut builder = if self.servers.is_empty() {
-            TokioResolver::builder_tokio().map_err(DiscoveryError::config)?
-        } else {
-            let servers = self.servers.iter().map(|address| {
-                let mut server = NameServerConfig::udp_and_tcp(address.ip());
-                for connection in &mut server.connections {
-                    connection.port = address.port();
-                }
-                server
-            });
-            let config = ResolverConfig::from_name_servers(servers.collect());
-            TokioResolver::builder_with_config(config, TokioRuntimeProvider::default())
-        };
-        let options = builder.options_mut();
-        // A cached negative reply would hide the first nodes of a new cluster.
-        options.cache_size = 0;
-        // The cluster retries with backoff.
-        options.attempts = 0;
-        builder.build().map_err(DiscoveryError::config)
     }
 }
 
@@ -133,21 +114,21 @@ type Resolved = BTreeMap<Target, Vec<SocketAddr>>;
 /// A target whose lookup fails keeps its `previous` addresses. The failure is returned only if no
 /// other target resolves, so that an outage is not mistaken for an empty cluster.
 async fn resolve(
-    resolver: &TokioResolver,
+    lookups: &Lookups<'_>,
     targets: Vec<Target>,
     kind: RecordType,
     mut previous: Resolved,
 ) -> Result<Resolved> {
-    let mut lookups = stream::iter(targets)
+    let mut results = stream::iter(targets)
         .map(|target| async move {
-            let records = lookup(resolver, &target.host, kind).await;
+            let records = lookups.clone().find(&target.host, kind).await;
             (target, records)
         })
         .buffer_unordered(CONCURRENT_LOOKUPS);
     let mut resolved = Resolved::new();
     let mut found = 0;
     let mut failure = None;
-    while let Some((target, records)) = lookups.next().await {
+    while let Some((target, records)) = results.next().await {
         let addresses = match records {
             Ok(records) => {
                 let ips = records.into_iter().filter_map(|data| data.ip_addr());
@@ -170,8 +151,8 @@ async fn resolve(
     }
 }
 
-async fn srv_targets(resolver: &TokioResolver, name: &Name) -> Result<Vec<Target>> {
-    let records = lookup(resolver, name, RecordType::SRV).await?;
+async fn srv_targets(lookups: &mut Lookups<'_>, name: &Name) -> Result<Vec<Target>> {
+    let records = lookups.find(name, RecordType::SRV).await?;
     let targets = records.into_iter().filter_map(|data| match data {
         // The target "." means that the service is not offered.
         RData::SRV(srv) if !srv.target.is_root() => Some(Target {
@@ -181,14 +162,4 @@ async fn srv_targets(resolver: &TokioResolver, name: &Name) -> Result<Vec<Target
         _ => None,
     });
     Ok(targets.collect())
-}
-
-async fn lookup(resolver: &TokioResolver, name: &Name, kind: RecordType) -> Result<Vec<RData>> {
-    match resolver.lookup(name.clone(), kind).await {
-        Ok(found) => Ok(found.answers().iter().map(|r| r.data.clone()).collect()),
-        Err(error) if error.is_no_records_found() => Ok(Vec::new()),
-        Err(error) => Err(DiscoveryError::unavailable(format!(
-            "{kind} lookup of {name} failed: {error}"
-        ))),
-    }
 }
