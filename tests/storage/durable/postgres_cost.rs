@@ -417,7 +417,15 @@ async fn no_plan_depends_on_the_statistics() {
     const MOST_BUFFERS: f64 = 300.0;
     const TABLES: [&str; 3] = ["akt_entities", "akt_records", "akt_events"];
 
-    for analyzed_rows in [None, Some(0), Some(3), Some(1000), Some(ROWS)] {
+    // The rows at the last analysis, and those that are added before the plans are made.
+    for (analyzed_rows, later_rows) in [
+        (None, 0),
+        (Some(0), 0),
+        (Some(1), 700),
+        (Some(3), 0),
+        (Some(1000), 0),
+        (Some(ROWS), 0),
+    ] {
         let meter = Meter::new("plans").await;
         meter.run("CREATE TABLE seen (id TEXT)").await;
         drop(PostgresStore::connect(&meter.url).await.unwrap());
@@ -431,6 +439,7 @@ async fn no_plan_depends_on_the_statistics() {
                 .run(&format!("VACUUM ANALYZE {}", TABLES.join(", ")))
                 .await;
         }
+        meter.run(&fill(ROWS + 1, later_rows)).await;
 
         // The connections keep the plans that they make now.
         let node = builder(format!("{}?pool_idle_timeout=0", meter.url));

@@ -7,7 +7,8 @@
 //! join of a batch and a table that seems empty, the planner reads the table's whole index for each batch. So a
 //! query looks each row up in a `LATERAL` subquery with `OFFSET 0`. An `UPDATE` or a `DELETE` cannot, and
 //! joins on `kind = ANY (ARRAY[w.kind])` instead. Unlike an equality, that gives the planner no use for the
-//! order of the index, and so no reason to consider reading all of it.
+//! order of the index, and so no reason to consider reading all of it. Where several indexes match a query, its
+//! `ORDER BY` selects one, because sorts are disabled.
 
 mod budget;
 mod certificate;

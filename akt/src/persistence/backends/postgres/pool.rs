@@ -41,6 +41,7 @@ const STATEMENT_TIMEOUT: Duration = Duration::from_secs(8);
 /// The settings for akt's own statements.
 ///
 /// They look rows up by key, and fixed plans keep it that way while a table outgrows its statistics.
+/// Without sorts, a query uses the index that has its order, even if a small table makes another look cheaper.
 /// One that changes the rows that it has found joins on `(tableoid, ctid)`, because partitions repeat a `ctid`.
 /// No index serves that join, so its only plan is a lookup of each row.
 /// They stop waiting for a lock early, so that one locked row does not delay a batch for long.
@@ -52,6 +53,7 @@ const OWN_STATEMENTS: &[&str] = &[
     "enable_mergejoin = off",
     "enable_material = off",
     "enable_bitmapscan = off",
+    "enable_sort = off",
     "lock_timeout = '100ms'",
 ];
 
