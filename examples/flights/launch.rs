@@ -226,7 +226,12 @@ impl Coordinator<'_> {
                         self.join(number).await;
                     }
                 }
-                (_, Report::Dashboard(link)) => progress.print(&format!("dashboard: {link}")),
+                (_, Report::Dashboard { link, run }) => {
+                    progress.print(&format!("dashboard: {link}"));
+                    if let Some(run) = run {
+                        progress.print(&format!("the keys of this run start with {run}/"));
+                    }
+                }
                 (number, Report::Ready) => _ = waiting.remove(&number),
                 _ => {}
             }

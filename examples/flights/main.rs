@@ -36,6 +36,7 @@ mod code;
 mod collect;
 #[cfg(test)]
 mod contracts;
+mod dashboard;
 mod data;
 mod desk;
 mod durable;

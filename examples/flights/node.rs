@@ -11,7 +11,6 @@ use std::time::Duration;
 
 use akt::Node;
 use akt::actor::ActorSpec;
-use akt::admin::{Admin, AdminBuilder};
 use akt::cluster::{Cluster, ClusterBuilder, Member, MemberEvent, TooFewMembers};
 use akt::node::NodeBuilder;
 use akt::prelude::*;
@@ -21,6 +20,7 @@ use tokio::sync::mpsc;
 
 use crate::args::NodeArgs;
 use crate::collect::{self, CollectError, NodeDesk};
+use crate::dashboard::Access;
 use crate::data::{self, DataError, Flights};
 use crate::desk::{self, Desk, DeskRef};
 use crate::durable;
@@ -65,6 +65,9 @@ pub(crate) enum NodeError {
     /// The secret is not a valid passphrase.
     #[error(transparent)]
     Identity(#[from] IdentityError),
+    /// No token could be generated for the dashboard.
+    #[error("cannot generate a token: {0}")]
+    Token(getrandom::Error),
     /// Not all nodes became members.
     #[error(transparent)]
     Members(#[from] TooFewMembers),
@@ -206,7 +209,8 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
         return Err(NodeError::Order("`Join`"));
     };
     let is_durable = store.is_some();
-    let node = start(args, &secret, seed, store).await?;
+    let access = Access::from_env().map_err(NodeError::Token)?;
+    let node = start(args, &secret, seed, store, &access).await?;
     let cluster = node.cluster();
     // No grain is called until every node is ready, so the desk is not too late.
     let desk = if is_durable {
@@ -217,8 +221,9 @@ async fn run(args: &NodeArgs, mut orders: mpsc::UnboundedReceiver<Order>) -> Res
     say(&Report::Started(cluster.local_node().addr));
 
     cluster.wait_for_members(args.of.into(), JOIN).await?;
-    if let Some(link) = node.admin().and_then(Admin::dashboard_url) {
-        say(&Report::Dashboard(link));
+    if let Some(link) = access.link(&node) {
+        let run = is_durable.then(|| durable::run_id(cluster));
+        say(&Report::Dashboard { link, run });
     }
     say(&Report::Ready);
     let work = async {
@@ -251,6 +256,7 @@ async fn start(
     secret: &Secret,
     seed: Option<SocketAddr>,
     store: Option<String>,
+    access: &Access,
 ) -> Result<Node, NodeError> {
     let mut builder = builder()
         .node_name(name(args.number))
@@ -268,7 +274,7 @@ async fn start(
         builder = builder.metrics();
     }
     if let Some(address) = args.dashboard {
-        builder = builder.admin(admin(address, args.number));
+        builder = builder.admin(access.admin(address, args.number));
     }
     Ok(builder.start().await?)
 }
@@ -283,19 +289,6 @@ fn membership(cluster: ClusterBuilder, args: &NodeArgs) -> ClusterBuilder {
     cluster
         .suspect_after(NODE_TIMEOUT / 2)
         .down_after(NODE_TIMEOUT)
-}
-
-/// The first node serves the dashboard, and the others reply to its queries.
-fn admin(address: SocketAddr, number: u16) -> AdminBuilder {
-    let admin = if number == 1 {
-        Admin::builder().listen(address)
-    } else {
-        Admin::builder().without_listener()
-    };
-    match std::env::var("AKT_ADMIN_TOKEN") {
-        Ok(token) if !token.is_empty() => admin.token(token),
-        _ => admin,
-    }
 }
 
 /// Waits until a member is marked down. This is fatal, because its grains would be reactivated

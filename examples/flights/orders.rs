@@ -45,8 +45,13 @@ pub(crate) enum Order {
 pub(crate) enum Report {
     /// The node is a member at this address, and hosts grains.
     Started(SocketAddr),
-    /// The link to the dashboard, including its token.
-    Dashboard(String),
+    /// The first node serves the dashboard.
+    Dashboard {
+        /// Its link, including the tokens.
+        link: String,
+        /// The first field of the durable grains' keys, if the run has a store.
+        run: Option<u64>,
+    },
     /// This node sees all nodes as members.
     Ready,
     /// Progress of the replay.

@@ -133,10 +133,25 @@ pub(super) async fn explain(state: &Arc<State>, kind: String, key: String) -> Ap
         "hosts": view.hosts.iter().map(named).collect::<Vec<_>>(),
         "shard": view.shard,
         "is_stateless": view.is_stateless,
+        "has_stored_state": has_stored_state(state, &kind),
         "is_agreed": view.is_stateless || views.iter().all(|other| other.owner == view.owner),
         "activations": active,
         "missing": missing,
     }))
+}
+
+/// Returns whether this node's routes for stored data can show the grains of a kind.
+fn has_stored_state(state: &State, kind: &str) -> bool {
+    cfg_select! {
+        feature = "persistence" => {
+            let hosted = state.grains.get().map(|grains| grains.hosted_stored_kinds());
+            hosted.is_some_and(|hosted| hosted.iter().any(|stored| stored.types.name() == kind))
+        }
+        _ => {
+            let _ = (state, kind);
+            false
+        }
+    }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::admin::error::ApiResult;
+use crate::admin::rows::Order;
 use crate::admin::tree;
 use crate::remote::Request;
 
@@ -16,7 +17,7 @@ pub(super) enum Query {
     /// The first `limit` rows of the node's part of a table.
     Table {
         name: String,
-        sort: Option<String>,
+        order: Order,
         limit: usize,
     },
     Actors(tree::Browse),

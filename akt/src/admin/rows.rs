@@ -43,6 +43,14 @@ pub(super) enum Format {
     Time,
 }
 
+/// The order of a table's rows.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Order {
+    /// The key of a column, or `None` for the table's default.
+    pub(super) column: Option<String>,
+    pub(super) is_reversed: bool,
+}
+
 /// JSON objects, and a remark on how they were obtained.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Rows {

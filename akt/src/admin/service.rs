@@ -27,9 +27,9 @@ pub(super) fn handle_query(
         match query {
             Query::Status => Ok(tables::members::status(&state)),
             Query::History { seconds } => Ok(state.samples.lock().history(seconds)),
-            Query::Table { name, sort, limit } => {
+            Query::Table { name, order, limit } => {
                 let table = tables::find(&name)?;
-                Ok(json!(table.read(&state, sort.as_deref(), limit).await?))
+                Ok(json!(table.read(&state, &order, limit).await?))
             }
             Query::Actors(browse) => {
                 let system = state.system.clone();

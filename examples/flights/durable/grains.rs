@@ -1,6 +1,7 @@
 //! The durable aircraft, airport and carrier grains.
 //!
-//! Their keys start with the ID of the run, so that a later run can use the same store.
+//! Their keys start with the ID of the run, so that a later run can use the same store. They stay
+//! active, so that the dashboard finds them by the rest of the key.
 
 use akt::node::NodeBuilder;
 use akt::prelude::*;
@@ -28,7 +29,7 @@ pub(crate) fn register(builder: NodeBuilder, here: u16) -> NodeBuilder {
 }
 
 /// An aircraft.
-#[grain(key = (u64, Tail), name = "flights.durable.Aircraft", durable)]
+#[grain(key = (u64, Tail), name = "flights.durable.Aircraft", durable, idle = "24h")]
 #[derive(Debug, Default)]
 pub(crate) struct Aircraft {
     #[transient]
@@ -62,7 +63,7 @@ impl Aircraft {
 }
 
 /// An airport.
-#[grain(key = (u64, code::Airport), name = "flights.durable.Airport", durable)]
+#[grain(key = (u64, code::Airport), name = "flights.durable.Airport", durable, idle = "24h")]
 #[derive(Debug, Default)]
 pub(crate) struct Airport {
     #[transient]
@@ -95,7 +96,7 @@ impl Airport {
 }
 
 /// An airline.
-#[grain(key = (u64, code::Carrier), name = "flights.durable.Carrier", durable)]
+#[grain(key = (u64, code::Carrier), name = "flights.durable.Carrier", durable, idle = "24h")]
 #[derive(Debug, Default)]
 pub(crate) struct Carrier {
     #[transient]

@@ -45,13 +45,18 @@ struct Reader<'a> {
     acknowledged: watch::Sender<u64>,
 }
 
+/// Returns the first field of this run's keys. Only the first node knows it.
+pub(crate) fn run_id(cluster: &Cluster) -> u64 {
+    cluster.local_node().incarnation
+}
+
 /// Sends all flights and collects the result.
 pub(crate) async fn replay(args: &NodeArgs, cluster: &Cluster) -> Result<Replayed, NodeError> {
     let mut flights = Flights::open(&data::path(args.data.as_deref()), args.rows)?;
     let reader = Reader {
         args,
         cluster,
-        run: cluster.local_node().incarnation,
+        run: run_id(cluster),
         keys: RefCell::default(),
         sent: Cell::new(0),
         acknowledged: watch::Sender::new(0),

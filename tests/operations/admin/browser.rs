@@ -56,6 +56,8 @@ fn shows_a_cluster_and_renders_markup_as_text() {
     browser.expect("#actors", "/user/<i>root");
     browser.click("#actors button[aria-expanded=false]");
     browser.expect("#actors", "child-1");
+    browser.reload();
+    browser.expect("#actors", "child-1");
     assert_no_markup();
 
     browser.click("nav a[href='#grains']");
@@ -82,7 +84,7 @@ fn shows_a_cluster_and_renders_markup_as_text() {
         let name = &hash["#table/".len()..];
         let column = match name {
             "datacenters" => "Link",
-            "indexes" => "Kind",
+            "indexes" | "messages" => "Kind",
             _ => "Node",
         };
         browser.expect(&format!("#{name} thead"), column);

@@ -52,6 +52,18 @@ fn reports_members_grains_and_a_crash() {
             .all(|row| row["kind"] == "Cart" && row["method"] == "add" && row["errors"] == 0),
         "{handlers:?}"
     );
+    let messages = api.get("tables/messages")["rows"].clone();
+    assert_eq!(column(&messages, "kind"), json!(["Cart"]));
+    assert_eq!(column(&messages, "messages"), json!([60]));
+    let nodes = |order| {
+        column(
+            &api.all(&format!("tables/grains?limit=1&sort=node&{order}"))
+                .into(),
+            "node",
+        )
+    };
+    assert_eq!(nodes("reverse=false"), json!(["one", "three", "two"]));
+    assert_eq!(nodes("reverse=true"), json!(["two", "three", "one"]));
     let busy = || {
         keys.iter().for_each(|key| drop(fill_cart(&one, &key.name)));
         api.get("history?seconds=60")["nodes"][2]["points"].clone()
@@ -70,6 +82,7 @@ fn reports_members_grains_and_a_crash() {
     let explain = || api.get(&format!("explain?kind=Cart&key=-7/x/{}", escape(&name)));
     let found = eventually(explain, |found| found["missing"] == json!([]));
     assert_eq!(found["path"], format!("/grain/Cart/-7/x/{name}"));
+    assert_eq!(found["has_stored_state"], false);
     assert_eq!(
         found["owner"],
         json!({ "node": "two", "address": two.addr() })

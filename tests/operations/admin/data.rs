@@ -512,6 +512,8 @@ fn browses_stored_grains_and_renders_markup_as_text() {
     check_page("calls");
     browser.click("#failing");
     browser.expect("#waiting-calls tbody tr:only-child", "charge");
+    browser.reload();
+    browser.expect("#waiting-calls tbody tr:only-child", "charge");
     assert_eq!(browser.errors(), Vec::<Value>::new());
 }
 
@@ -650,7 +652,11 @@ fn browses_a_collection_by_page() {
     browser.screenshot("entries");
     browser.click("#entries-prices .pager button:last-child");
     browser.expect("#entries-prices tbody tr:first-child", "tea-20");
+    browser.reload();
+    browser.expect("#entries-prices tbody tr:first-child", "tea-20");
     browser.click("#reverse-prices");
+    browser.expect("#entries-prices tbody tr:first-child", "tea-24");
+    browser.reload();
     browser.expect("#entries-prices tbody tr:first-child", "tea-24");
     assert_eq!(browser.errors(), Vec::<Value>::new());
 }

@@ -10,6 +10,7 @@ mod health;
 pub mod http;
 mod indexes;
 mod jobs;
+mod places;
 mod stuck;
 mod tasks;
 pub mod webdriver;

@@ -64,6 +64,14 @@ impl Browser {
         self.post("/url", json!({ "url": url })).unwrap();
     }
 
+    pub fn reload(&self) {
+        self.post("/refresh", json!({})).unwrap();
+    }
+
+    pub fn back(&self) {
+        self.post("/back", json!({})).unwrap();
+    }
+
     pub fn eval(&self, expression: &str) -> Value {
         self.post(
             "/execute/sync",
@@ -130,6 +138,23 @@ impl Browser {
         let response = send(self.address, &request, &[], "").unwrap().json();
         let image = BASE64_STANDARD.decode(response["value"].as_str().unwrap());
         std::fs::write(format!("{directory}/{name}.png"), image.unwrap()).unwrap();
+    }
+
+    /// Checks that the page fits a phone's width, and takes screenshots at both widths.
+    #[track_caller]
+    pub fn expect_fit(&self, name: &str) {
+        let emulate = |command: &str, params| {
+            let command = json!({ "cmd": format!("Emulation.{command}"), "params": params });
+            self.post("/goog/cdp/execute", command).unwrap();
+        };
+        self.screenshot(name);
+        let phone = json!({ "width": 390, "height": 844, "deviceScaleFactor": 1, "mobile": false });
+        emulate("setDeviceMetricsOverride", phone);
+        eventually(|| self.eval("innerWidth"), |width| *width == 390);
+        self.screenshot(&format!("{name}-phone"));
+        let width = || self.eval("document.documentElement.scrollWidth");
+        eventually(width, |width| width.as_u64() <= Some(390));
+        emulate("clearDeviceMetricsOverride", json!({}));
     }
 
     /// Returns script errors and policy violations, but not failed requests.

@@ -5,7 +5,7 @@ import { h, render } from "./dom.js";
 /** @typedef {Record<string, any>} Row */
 /** @typedef {{key: string, label: string, format: string}} Column */
 /** @typedef {{name: string, title: string, description: string, columns: Column[], scope: "each_member" | "cluster"}} Table */
-/** @typedef {{columns: Column[], rows: Row[], next: ?string, sort?: string, notes?: Row[], missing?: Row[]}} Page */
+/** @typedef {{columns: Column[], rows: Row[], next: ?string, sort?: string, reverse?: boolean, notes?: Row[], missing?: Row[]}} Page */
 
 export class ApiError extends Error {
   /**
@@ -34,6 +34,20 @@ const tokenKey = (role) => `akt.${role === "data" ? "data-token" : "token"}:${lo
  */
 export function setToken(token, role = "admin") {
   sessionStorage.setItem(tokenKey(role), token);
+}
+
+/**
+ * Keeps the tokens of a link to the dashboard, or of its fragment.
+ * @param {string} link
+ * @returns {boolean} Whether it has the admin token.
+ */
+export function setTokensOf(link) {
+  const tokens = new URLSearchParams(link.match(/(?:^|\/dashboard\S*)#(token=\S*)$/)?.[1]);
+  const admin = tokens.get("token");
+  const data = tokens.get("data-token");
+  if (admin != null) setToken(admin);
+  if (data != null) setToken(data, "data");
+  return admin != null;
 }
 
 /**

@@ -1,8 +1,9 @@
 // Stored grains: kinds, keys, one grain's state and history, and waiting calls. These need a data token.
 
-import { ApiError, get, hasToken, poll, post, setToken } from "./api.js";
+import { ApiError, get, hasToken, poll, post, setToken, setTokensOf } from "./api.js";
 import { form, h, panel, render } from "./dom.js";
 import { bytes, count, dateTime, status } from "./format.js";
+import { Place, href } from "./place.js";
 import { pager, table } from "./table.js";
 
 /** @import { Column, Page, Row } from "./api.js" */
@@ -11,12 +12,6 @@ import { pager, table } from "./table.js";
 const PAGE_ROWS = 50;
 const EVENT_ROWS = 20;
 const ENTRY_ROWS = 20;
-
-/** @type {(view: string, params: Record<string, unknown>) => string} */
-export function href(view, params) {
-  const given = Object.entries(params).filter(([, value]) => value != null);
-  return `#${view}?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`;
-}
 
 /** @type {(kind: string, row: Row) => HTMLElement} */
 export const keyLink = (kind, row) => h("a.path.wrap", { href: href("data", { kind, key_hex: row.key_hex }) }, row.key || '""');
@@ -52,7 +47,7 @@ export function loader(body, load) {
 function tokenForm(prompt) {
   const input = h("input", { id: "data-token", type: "password", autocomplete: "off", required: true, "aria-label": "Data token", placeholder: "Data token" });
   const submit = () => {
-    setToken(input.value.trim(), "data");
+    if (!setTokensOf(input.value.trim())) setToken(input.value.trim(), "data");
     dispatchEvent(new HashChangeEvent("hashchange"));
   };
   return h("div.unlock", {},
@@ -101,14 +96,15 @@ function kinds(main) {
  * @returns {() => void} Returns to the first page.
  */
 export function paged(body, signal, read, show) {
-  /** @type {string[]} */
-  let cursors = [];
-  /** @param {string[]} wanted */
-  const go = (wanted) => {
-    cursors = wanted;
+  const place = new Place(body.id);
+  /** @param {string[]} cursor */
+  const go = (cursor) => {
+    if (signal.aborted) return;
+    place.set({ cursor });
     reload();
   };
   const reload = loader(body, async () => {
+    const cursors = place.all("cursor");
     let page = await read(cursors.at(-1) ?? null);
     while (page.rows.length === 0 && page.next && !signal.aborted) page = await read(page.next);
     return [show(page), pager(cursors, page.next, go)];
@@ -123,12 +119,17 @@ export function paged(body, signal, read, show) {
  */
 function keys(main, signal, kind) {
   trail(main, kind);
-  const prefix = h("input", { id: "prefix", type: "search", placeholder: "Key prefix", "aria-label": "Key prefix" });
+  const place = new Place("stored-keys");
+  const filter = () => {
+    place.set({ prefix: prefix.value });
+    restart();
+  };
+  const prefix = h("input", { id: "prefix", type: "search", value: place.get("prefix"), placeholder: "Key prefix", "aria-label": "Key prefix" });
   const open = h("button", { type: "button", onclick: () => (location.hash = href("data", { kind, key: prefix.value })) }, "Open key");
   const body = panel(main, { id: "stored-keys", title: "Keys" },
-    h("a", { href: href("calls", { kind }) }, "Reminders and sends"), form(() => restart(), prefix, h("button", {}, "Filter"), open));
+    h("a", { href: href("calls", { kind }) }, "Reminders and sends"), form(filter, prefix, h("button", {}, "Filter"), open));
   const restart = paged(body, signal,
-    (cursor) => get("data/keys", { kind, prefix: prefix.value, cursor, limit: PAGE_ROWS }),
+    (cursor) => get("data/keys", { kind, prefix: place.get("prefix") ?? "", cursor, limit: PAGE_ROWS }),
     (page) => table(page, { custom: (row, { key }) => key === "key" && keyLink(kind, row), empty: "No such grain is stored" }));
 }
 
@@ -229,10 +230,12 @@ function history(body, grain) {
     return grain.is_event_sourced && h("a", link, count(row.number));
   };
   const selected = grain.at ?? grain.problem_event ?? last;
-  let page = Math.floor((last - Math.max(selected, 1)) / EVENT_ROWS);
+  const place = new Place(body.id);
+  let page = Number(place.get("page") ?? Math.floor((last - Math.max(selected, 1)) / EVENT_ROWS));
   /** @param {number} step */
   const go = (step) => {
     page += step;
+    place.set({ page });
     reload();
   };
   const reload = loader(body, async () => {
@@ -267,7 +270,12 @@ function history(body, grain) {
  * @param {string} field
  */
 function collection(main, signal, { kind, key_hex, collections }, field) {
-  const reverse = h("input", { id: `reverse-${field}`, type: "checkbox", onchange: () => restart() });
+  const place = new Place(`entries-${field}`);
+  const onchange = () => {
+    place.set({ reverse: reverse.checked });
+    restart();
+  };
+  const reverse = h("input", { id: `reverse-${field}`, type: "checkbox", checked: place.get("reverse") != null, onchange });
   const body = panel(main, { id: `entries-${field}`, title: field, hint: `Length: ${count(collections[field])}` }, h("label.check", {}, reverse, "Last first"));
   /** @type {(row: Row, column: Column) => Child} */
   const custom = (row, { key }) =>
@@ -284,7 +292,7 @@ function collection(main, signal, { kind, key_hex, collections }, field) {
  * @param {URLSearchParams} params
  */
 function entity(main, signal, params) {
-  const query = Object.fromEntries(params);
+  const query = Object.fromEntries(["kind", "key", "key_hex", "at"].map((name) => [name, params.get(name)]));
   const name = h("span.path", { id: "stored-key" }, query.key);
   trail(main, h("a", { href: href("data", { kind: query.kind }) }, query.kind), name);
   const refresh = h("button", { onclick: () => dispatchEvent(new HashChangeEvent("hashchange")) }, "Refresh");
@@ -321,6 +329,18 @@ export function dataView(main, signal, params) {
 }
 
 /**
+ * Returns a checkbox that opens the view with or without its filter.
+ * @param {string} view
+ * @param {string} kind
+ * @param {boolean} checked
+ * @returns {HTMLElement}
+ */
+export function failingFilter(view, kind, checked) {
+  const onchange = () => (location.hash = href(view, { kind, failing: checked ? null : true }));
+  return h("label.check", {}, h("input", { id: "failing", type: "checkbox", checked, onchange }), "Only failing");
+}
+
+/**
  * The backlog of each kind, and the waiting calls of the selected one.
  * @param {Element} main
  * @param {AbortSignal} signal
@@ -336,10 +356,10 @@ export function callsView(main, signal, params) {
   poll(signal, backlog, async () =>
     render(backlog, table(await get("tables/backlog", { limit: 1000 }), { custom, empty: "This node hosts no durable kind" })), 3000);
   if (kind == null) return;
-  const failing = h("input", { id: "failing", type: "checkbox", checked: params.has("failing"), onchange: () => restart() });
-  const body = panel(main, { id: "waiting-calls", title: `Waiting for ${kind}` }, h("label.check", {}, failing, "Only failing"));
-  const restart = paged(body, signal,
-    (cursor) => get("data/calls", { kind, failing: failing.checked, cursor, limit: PAGE_ROWS }),
+  const failing = params.has("failing");
+  const body = panel(main, { id: "waiting-calls", title: `Waiting for ${kind}` }, failingFilter("calls", kind, failing));
+  paged(body, signal,
+    (cursor) => get("data/calls", { kind, failing, cursor, limit: PAGE_ROWS }),
     (page) => table(page, { custom: (row, column) => (column.key === "key" ? keyLink(kind, row) : callCell(row, column)), empty: "Nothing is waiting" }));
 }
 

@@ -1,6 +1,7 @@
 // Formats the values of the API.
 
 import { h } from "./dom.js";
+import { grainHref } from "./place.js";
 
 /** @import { Child } from "./dom.js" */
 
@@ -84,7 +85,7 @@ export const status = (word) => h(`span.status.${Object.hasOwn(TONES, word) ? TO
 export function path(text, kind = text.split("/")[2]) {
   const prefix = `/grain/${kind}/`;
   if (!text.startsWith(prefix)) return h("span.path", { title: text }, text);
-  return h("a.path", { href: `#grains?${new URLSearchParams({ kind, key: text.slice(prefix.length) })}`, title: text }, text);
+  return h("a.path", { href: grainHref(kind, text.slice(prefix.length)), title: text }, text);
 }
 
 /**

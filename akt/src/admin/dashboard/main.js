@@ -1,12 +1,13 @@
 // Signs in, monitors the connection, and shows the view that the URL's fragment names.
 
 import { actorTree } from "./actors.js";
-import { ApiError, get, hasToken, poll, setToken } from "./api.js";
+import { ApiError, get, hasToken, poll, setToken, setTokensOf } from "./api.js";
 import { callsView, dataView } from "./data.js";
 import { form, h, render } from "./dom.js";
 import { clock, color } from "./format.js";
 import { grainsView } from "./grains.js";
 import { overview } from "./overview.js";
+import { current } from "./place.js";
 import { sagasView } from "./sagas.js";
 import { tableView } from "./table.js";
 import { tasksView } from "./tasks.js";
@@ -32,8 +33,6 @@ let tables = null;
 let hasSagas = false;
 let view = new AbortController();
 let lastContact = Date.now();
-/** @type {((params: URLSearchParams) => void) | null} Set while the view of grains is open. */
-let locate = null;
 
 /**
  * Stops the current view, and returns the empty container and the signal of the next one.
@@ -41,7 +40,6 @@ let locate = null;
  */
 function clear() {
   view.abort();
-  locate = null;
   view = new AbortController();
   $("main").replaceChildren();
   return [$("main"), view.signal];
@@ -73,19 +71,13 @@ const httpView = (main, signal, all) =>
   all.filter(({ name }) => name.startsWith("http-")).forEach((one) => tableView(main, signal, one));
 
 function route() {
-  const [name, query] = location.hash.slice(1).split("?");
-  const token = new URLSearchParams(name).get("token");
-  if (token != null) {
-    setToken(token);
-    history.replaceState(null, "", "#overview");
-    return route();
-  }
+  if (setTokensOf(location.hash)) history.replaceState(null, "", "#overview");
   if (!tables) return;
+  const [name, params] = current();
   render($("nav"), navigation(tables, name || "overview"));
-  const params = new URLSearchParams(query);
   const table = tables.find((one) => name === `table/${one.name}`);
   if (table) tableView(...clear(), table);
-  else if (name === "grains") (locate ??= grainsView(...clear()))(params);
+  else if (name === "grains") grainsView(...clear(), params);
   else if (name === "data") dataView(...clear(), params);
   else if (name === "calls") callsView(...clear(), params);
   else if (name === "tasks") tasksView(...clear(), params);
@@ -102,11 +94,14 @@ function signIn() {
   if (!$("#token")) {
     const input = h("input", { id: "token", type: "password", autocomplete: "off", required: true });
     const submit = () => {
-      setToken(input.value.trim());
+      if (!setTokensOf(input.value.trim())) setToken(input.value.trim());
       reconnect();
     };
     clear()[0].append(h("section.panel.sign-in.span-12", {}, h("h2", {}, "Sign in"),
-      form(submit, h("label", { for: "token" }, "Admin token"), input, h("button", {}, "Continue")), h("p.error", { id: "rejected" })));
+      form(submit, h("label", { for: "token" }, "Admin token or link"), input, h("button", {}, "Continue")),
+      h("p.faint", {}, "Paste the link that the program has printed, or the token that the node has in ", h("code", {}, "AKT_ADMIN_TOKEN"),
+        ". Without that variable, the token is random, and ", h("code", {}, "Admin::dashboard_url"), " returns the link."),
+      h("p.error", { id: "rejected" })));
     input.focus();
   }
   render($("#rejected"), hasToken() && "The token was rejected.");

@@ -1,9 +1,10 @@
 // Sagas: the suspended ones, those of a kind by status, and the steps of one. The steps need a data token.
 
 import { ApiError, get, poll, post } from "./api.js";
-import { href, loader, paged } from "./data.js";
+import { loader, paged } from "./data.js";
 import { form, h, panel, render } from "./dom.js";
 import { count, dateTime, seconds, status } from "./format.js";
+import { href } from "./place.js";
 import { table } from "./table.js";
 
 /** @import { Column, Row } from "./api.js" */

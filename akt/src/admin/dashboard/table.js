@@ -3,6 +3,7 @@
 import { get, poll } from "./api.js";
 import { h, panel, render } from "./dom.js";
 import { cell } from "./format.js";
+import { Place } from "./place.js";
 
 /** @import { Column, Page, Row, Table } from "./api.js" */
 /** @import { Child } from "./dom.js" */
@@ -19,16 +20,17 @@ const classes = (column) => (isNumber(column) ? "number" : column.format === "pa
 /**
  * @param {Page} page
  * @param {object} [options]
- * @param {(key: string) => void} [options.onSort]
+ * @param {(key: string, reverse: boolean) => void} [options.onSort]
  * @param {(row: Row, column: Column) => Child} [options.custom] Replaces the content of a cell.
  * @param {string} [options.empty]
  * @returns {Child[]}
  */
 export function table(page, { onSort, custom, empty = "None" } = {}) {
   const head = page.columns.map((column) => {
-    const order = isNumber(column) || column.format === "time" ? "descending" : "ascending";
-    const label = onSort ? h("button", { type: "button", onclick: () => onSort(column.key) }, column.label) : column.label;
-    return h(`th.${classes(column)}`, { scope: "col", "aria-sort": onSort && page.sort === column.key && order }, label);
+    const isSorted = page.sort === column.key;
+    const order = (isNumber(column) || column.format === "time") !== Boolean(page.reverse) ? "descending" : "ascending";
+    const label = onSort ? h("button", { type: "button", onclick: () => onSort(column.key, isSorted && !page.reverse) }, column.label) : column.label;
+    return h(`th.${classes(column)}`, { scope: "col", "aria-sort": onSort && isSorted && order }, label);
   });
   const rows = page.rows.map((row) => {
     // A row with a remark, such as that of an unreachable member, shows it in place of its empty cells.
@@ -80,14 +82,17 @@ export function pager(cursors, next, go) {
  * Returns a selector of the live members, which keeps itself up to date.
  * @param {AbortSignal} signal
  * @param {?string} all The label of the option without a value.
+ * @param {?string} address The member that is selected at first.
  * @param {() => void} onchange
  * @returns {HTMLSelectElement}
  */
-export function memberSelect(signal, all, onchange) {
-  const select = h("select", { "aria-label": "Node", onchange }, all && h("option", { value: "" }, all));
+export function memberSelect(signal, all, address, onchange) {
+  const select = h("select", { "aria-label": "Node", onchange },
+    all && h("option", { value: "" }, all), address && h("option", { value: address, selected: true }, address));
   poll(signal, null, async () => {
     /** @type {Page} */
     const { rows } = await get("tables/members", { limit: 1000 });
+    if (signal.aborted) return;
     const before = select.value;
     const options = rows.filter((row) => !row.departed || row.address === before);
     render(select, all && h("option", { value: "" }, all), options.map((row) => h("option", { value: row.address }, row.node)));
@@ -105,25 +110,22 @@ export function memberSelect(signal, all, onchange) {
  * @param {Table} description
  */
 export function tableView(main, signal, { name, title, description, scope }) {
-  /** @type {?string} */
-  let sort = null;
-  /** @type {string[]} The cursors of the pages after the first, up to the current one. */
-  let cursors = [];
-  /** @param {string[]} wanted */
-  const go = (wanted) => {
-    cursors = wanted;
+  const place = new Place(name);
+  /** @param {import("./place.js").Changes} changes */
+  const go = (changes) => {
+    place.set({ cursor: [], ...changes });
     refresh();
   };
-  /** @param {string} key */
-  const onSort = (key) => {
-    sort = key;
-    go([]);
-  };
-  const select = scope === "each_member" ? memberSelect(signal, "All nodes", () => go([])) : null;
+  /** @type {(sort: string, reverse: boolean) => void} */
+  const onSort = (sort, reverse) => go({ sort, reverse });
+  /** @type {?HTMLSelectElement} */
+  const select = scope === "each_member" ? memberSelect(signal, "All nodes", place.get("node"), () => go({ node: select?.value })) : null;
   const body = panel(main, { id: name, title, hint: description }, select);
   const refresh = poll(signal, body, async () => {
+    const cursors = place.all("cursor");
+    const order = { sort: place.get("sort"), reverse: place.get("reverse") };
     /** @type {Page} */
-    const page = await get(`tables/${name}`, { sort, node: select?.value || null, cursor: cursors.at(-1), limit: PAGE_ROWS });
-    render(body, table(page, { onSort }), pager(cursors, page.next, go));
+    const page = await get(`tables/${name}`, { ...order, node: place.get("node"), cursor: cursors.at(-1), limit: PAGE_ROWS });
+    render(body, table(page, { onSort }), pager(cursors, page.next, (cursor) => go({ cursor })));
   });
 }

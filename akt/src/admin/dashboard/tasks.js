@@ -1,9 +1,10 @@
 // Durable tasks: the counts of each type, and the tasks of the selected kind, which need a data token.
 
 import { get, poll } from "./api.js";
-import { callCell, href, keyLink, paged, repair } from "./data.js";
+import { callCell, failingFilter, keyLink, paged, repair } from "./data.js";
 import { h, panel, render } from "./dom.js";
 import { count } from "./format.js";
+import { href } from "./place.js";
 import { table } from "./table.js";
 
 /** @import { Column, Row } from "./api.js" */
@@ -38,9 +39,7 @@ export function tasksView(main, signal, params) {
  * @param {boolean} failing
  */
 function list(main, signal, kind, failing) {
-  // The filter is in the URL, because each action reloads the view.
-  const toggle = () => (location.hash = href("tasks", { kind, failing: failing ? null : true }));
-  const filter = h("label.check", {}, h("input", { id: "failing", type: "checkbox", checked: failing, onchange: toggle }), "Only failing");
+  const filter = failingFilter("tasks", kind, failing);
   const body = panel(main, { id: "task-list", title: `Tasks of ${kind}` }, filter, h("button", { onclick: () => restart() }, "Refresh"));
   const report = h("div", { id: "task-outcome", role: "status" });
   /** @type {(row: Row, action: string) => Promise<void>} */

@@ -35,6 +35,7 @@ const FILES: &[(&str, &str, &str)] = &[
     asset!("grains.js", SCRIPT),
     asset!("main.js", SCRIPT),
     asset!("overview.js", SCRIPT),
+    asset!("place.js", SCRIPT),
     asset!("sagas.js", SCRIPT),
     asset!("table.js", SCRIPT),
     asset!("tasks.js", SCRIPT),

@@ -12,6 +12,7 @@ mod indexes;
 #[cfg(feature = "persistence")]
 mod jobs;
 pub(super) mod members;
+mod messages;
 #[cfg(feature = "persistence")]
 mod projections;
 mod rankings;
@@ -30,6 +31,7 @@ pub(super) const TABLES: &[&Table] = &[
     &datacenters::DATACENTERS,
     &counters::GRAINS,
     &counters::HANDLERS,
+    &messages::MESSAGES,
     &counters::KINDS,
     &counters::HTTP_REQUESTS,
     &counters::HTTP_CONNECTIONS,

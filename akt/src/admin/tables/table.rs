@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::admin::error::{ApiError, ApiResult};
 use crate::admin::peers;
 use crate::admin::query::Query;
-use crate::admin::rows::{Column, Rows, page_size};
+use crate::admin::rows::{Column, Order, Rows, page_size};
 use crate::admin::state::State;
 
 #[derive(Serialize)]
@@ -40,6 +40,8 @@ pub(super) enum Scope {
 pub(in crate::admin) struct Paging {
     node: Option<String>,
     sort: Option<String>,
+    #[serde(default)]
+    reverse: bool,
     cursor: Option<usize>,
     limit: Option<usize>,
 }
@@ -49,26 +51,28 @@ impl Table {
     pub(in crate::admin) async fn read(
         &self,
         state: &Arc<State>,
-        sort: Option<&str>,
+        order: &Order,
         limit: usize,
     ) -> ApiResult<Rows> {
         let mut part = (self.rows)(state).await?;
-        self.order(&mut part.rows, sort);
+        self.sort_rows(&mut part.rows, order);
         part.rows.truncate(limit);
         Ok(part)
     }
 
-    /// Sorts text in ascending order and numbers in descending order, with `null` last.
-    fn order(&self, rows: &mut [Value], sort: Option<&str>) {
-        let key = sort.unwrap_or(self.sort);
-        rows.sort_by(|left, right| match (&left[key], &right[key]) {
-            (Value::String(left), Value::String(right)) => left.cmp(right),
-            (Value::String(_), _) => Ordering::Less,
-            (_, Value::String(_)) => Ordering::Greater,
-            (left, right) => {
-                let number = |value: &Value| value.as_f64().unwrap_or(f64::NEG_INFINITY);
-                number(right).total_cmp(&number(left))
-            }
+    /// Sorts text in ascending order and numbers in descending order, unless the order is reversed.
+    /// `null` is always last.
+    fn sort_rows(&self, rows: &mut [Value], order: &Order) {
+        let key = order.column.as_deref().unwrap_or(self.sort);
+        rows.sort_by(|left, right| {
+            let left = &left[key];
+            let right = &right[key];
+            let by_value = if order.is_reversed {
+                compare(right, left)
+            } else {
+                compare(left, right)
+            };
+            left.is_null().cmp(&right.is_null()).then(by_value)
         });
     }
 
@@ -80,6 +84,10 @@ impl Table {
         let limit = page_size(paging.limit)?;
         let skip = paging.cursor.unwrap_or(0);
         let sort = paging.sort.as_deref();
+        let order = Order {
+            column: paging.sort.clone(),
+            is_reversed: paging.reverse,
+        };
         let end = skip.saturating_add(limit);
         if let Some(sort) =
             sort.filter(|sort| self.columns.iter().all(|column| column.key != *sort))
@@ -100,7 +108,7 @@ impl Table {
                 )));
             }
             (Scope::Cluster, None) => {
-                let part = self.read(state, sort, usize::MAX).await?;
+                let part = self.read(state, &order, usize::MAX).await?;
                 notes.extend(part.note.map(|text| json!({ "text": text })));
                 rows = part.rows;
             }
@@ -114,7 +122,7 @@ impl Table {
                 let limit = end.saturating_add(1);
                 let query = Query::Table {
                     name,
-                    sort: paging.sort.clone(),
+                    order: order.clone(),
                     limit,
                 };
                 let results;
@@ -131,7 +139,7 @@ impl Table {
                             .map(|text| peers::of_member(member, json!({ "text": text }))),
                     );
                 }
-                self.order(&mut rows, sort);
+                self.sort_rows(&mut rows, &order);
             }
         }
         let next = (rows.len() > end).then(|| end.to_string());
@@ -139,10 +147,23 @@ impl Table {
         Ok(json!({
             "columns": self.columns,
             "sort": sort.unwrap_or(self.sort),
+            "reverse": order.is_reversed,
             "rows": rows,
             "next": next,
             "notes": notes,
             "missing": missing,
         }))
+    }
+}
+
+fn compare(left: &Value, right: &Value) -> Ordering {
+    match (left, right) {
+        (Value::String(left), Value::String(right)) => left.cmp(right),
+        (Value::String(_), _) => Ordering::Less,
+        (_, Value::String(_)) => Ordering::Greater,
+        (left, right) => {
+            let number = |value: &Value| value.as_f64().unwrap_or(f64::NEG_INFINITY);
+            number(right).total_cmp(&number(left))
+        }
     }
 }
