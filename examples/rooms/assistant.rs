@@ -39,6 +39,9 @@ impl Task for Answer {
 
     async fn run(self, task: TaskContext<Self>) -> Finished<Self> {
         match self.write(&task).await {
+            Ok(text) if text.trim().is_empty() => {
+                task.finish(|room| room.answered(Err("the model's reply was empty".to_owned())))
+            }
             Ok(text) => task.finish(|room| room.answered(Ok(text))),
             Err(Failure::Final(reason)) => task.finish(|room| room.answered(Err(reason))),
             Err(Failure::Transient(reason)) => task.retry(reason),

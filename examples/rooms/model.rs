@@ -61,7 +61,8 @@ pub async fn complete(posts: &[Post], key: &str) -> Result<Tokens, Failure> {
     let request = request(&url, posts, key)?;
     let client = Client::builder(TokioExecutor::new()).build::<_, String>(connector()?);
     let response = client.request(request).await;
-    let response = response.map_err(|error| format!("cannot reach the model: {error}"))?;
+    let response =
+        response.map_err(|error| format!("cannot reach the model: {}", cause(&error)))?;
     let (head, body) = response.map(Body::new).into_parts();
     if head.status.is_success() {
         return Ok(tokens(body));
@@ -80,6 +81,11 @@ pub async fn complete(posts: &[Post], key: &str) -> Result<Tokens, Failure> {
             _ => Failure::Final(reason),
         },
     )
+}
+
+/// hyper's own message names only the phase, such as "client error (Connect)".
+fn cause(error: &dyn std::error::Error) -> String {
+    error.source().map_or_else(|| error.to_string(), cause)
 }
 
 /// Returns the API's own message, if this is an error.

@@ -1,7 +1,8 @@
 // Users' text reaches the page only through `textContent`, so it is never parsed as HTML.
-import { connect } from "/api/client.js";
+import { connect, createOutbox } from "/api/client.js";
 
 /** @typedef {{ position: bigint, author: string, text: string, is_answer: boolean }} Post */
+/** @typedef {{ room: string, text: string, isQuestion: boolean }} Outgoing */
 /** @typedef {{ question: bigint, text: string }} Draft */
 /**
  * @typedef {object} Overview
@@ -24,6 +25,8 @@ const MESSAGES = {
   NoCredits: "You have no credits left.",
   NoSuchRoom: "This room does not exist.",
   NotAllowed: "You are not allowed to do that.",
+  "not-delivered": "The server cannot be reached.",
+  "outcome-unknown": "The server did not reply.",
   forbidden: "You were removed from this room.",
   taken: "Another room has this name.",
 };
@@ -39,8 +42,18 @@ const randomId = () => Array.from(crypto.getRandomValues(new BigUint64Array(2)),
 
 /** @param {{ code?: string, message: string }} error */
 function report(error) {
-  $("#notice").textContent = MESSAGES[error.code ?? error.message] ?? error.message;
+  const cause = error.code ?? error.message;
+  $("#notice").textContent = MESSAGES[cause] ?? error.message;
+  $("#notice").dataset.cause = cause;
 }
+
+/** @param {...string} causes They have ended, so their notice is out of date. */
+function clearNotice(...causes) {
+  if (causes.includes($("#notice").dataset.cause ?? "")) $("#notice").textContent = "";
+}
+
+/** @type {(room: string) => string} Where the tab keeps the text that the user is writing in a room. */
+const textKey = (room) => `text:${user}:${room}`;
 
 /** @param {{ ok: boolean, error?: string }} result */
 function throwIfRefused(result) {
@@ -75,6 +88,22 @@ function renderPost({ author, text, is_answer }) {
   return article;
 }
 
+/**
+ * @param {{ key: string, value: Outgoing, hasFailed: boolean }} entry
+ * @returns {HTMLElement}
+ */
+function renderUnsent({ key, value, hasFailed }) {
+  const article = renderPost({ author: user, text: value.text, is_answer: false });
+  if (!hasFailed) return article;
+  const actions = element("footer", { textContent: "Not sent" });
+  actions.append(
+    element("button", { className: "retry", textContent: "Retry", onclick: () => outbox.retry(key) }),
+    element("button", { className: "discard", textContent: "Discard", onclick: () => outbox.discard(key) }));
+  article.classList.add("failed");
+  article.lastElementChild?.append(actions);
+  return article;
+}
+
 /** The room that is on screen. */
 class OpenRoom {
   /** @type {Post[]} Consecutive posts, oldest first. */
@@ -85,9 +114,7 @@ class OpenRoom {
   draft = null;
   /** @type {(() => void)[]} */
   subscriptions = [];
-  /** @type {Promise<unknown>} */
-  lastSend = Promise.resolve();
-  isClosed = false;
+  closing = new AbortController();
 
   /** @param {string} id */
   constructor(id) {
@@ -97,25 +124,46 @@ class OpenRoom {
 
   /** @returns {Promise<void>} */
   async join() {
-    throwIfRefused(await this.room.join({}));
-    if (this.isClosed) return;
-    /** @param {Error} error */
+    // These calls wait for the end of any outage, unless the user leaves the room.
+    const options = { timeout: Infinity, signal: this.closing.signal };
+    // The first visitor creates the default room. Later ones are refused, and just join it.
+    if (this.id === "general") await this.room.create({ name: "general" }, options);
+    throwIfRefused(await this.room.join({}, options));
+    this.closing.signal.throwIfAborted();
+    /** @param {{ code: string, message: string }} error */
     const onError = (error) => {
-      this.close();
-      report(error);
+      // The server may have lost its store. Only a refusal to join means that the user was removed.
+      if (error.code === "forbidden") openRoom();
+      else this.fail(error);
     };
-    this.subscriptions = [
+    this.subscriptions.push(
       this.room.onDraft(this.showDraft.bind(this), { onError }),
-      this.room.overview.watch({}, this.show.bind(this), { onError, onStale: showStaleness }),
-    ];
+      this.room.overview.watch({}, this.show.bind(this), { onError, onStale: showStaleness }));
+  }
+
+  /** @returns {void} */
+  open() {
+    Object.assign($("#connection"), { textContent: "Connecting…", className: "" });
+    $("#text").value = sessionStorage.getItem(textKey(this.id)) ?? "";
+    this.subscriptions.push(outbox.subscribe((entries) =>
+      $("#pending").replaceChildren(...entries.filter(({ value }) => value.room === this.id).map(renderUnsent))));
+    this.join().catch(this.fail.bind(this));
+  }
+
+  /** @param {{ code?: string, message: string }} error */
+  fail(error) {
+    if (this.closing.signal.aborted) return;
+    this.close();
+    report(error);
   }
 
   /** @returns {void} */
   close() {
-    this.isClosed = true;
+    this.closing.abort();
     for (const unsubscribe of this.subscriptions.splice(0)) unsubscribe();
     for (const selector of ["#title", "#connection", "#posts", "#pending", "#members", "#notice"]) $(selector).replaceChildren();
     for (const selector of ["#compose", "#draft", "#older"]) $(selector).hidden = true;
+    for (const selector of ["#scroll", "#members"]) $(selector).classList.remove("stale");
   }
 
   /** @param {Overview} overview */
@@ -125,16 +173,17 @@ class OpenRoom {
     $("#members").replaceChildren(...overview.members.map((member) => this.renderMember(member, overview)));
     $("#draft strong").textContent = overview.assistant;
     this.question = overview.question;
+    if (overview.question === null) clearNotice("AssistantBusy");
     const hasBroadcast = this.draft?.question === overview.question;
     this.showDraft(hasBroadcast ? this.draft : { question: overview.question ?? -1n, text: overview.draft });
 
-    const last = this.posts.at(-1)?.position ?? -1n;
-    const added = overview.posts.filter((post) => post.position > last);
-    // After more than a page was missed, start from the latest page, so that the list has no gap.
-    if (added[0]?.position > last + 1n) {
+    // Start from the latest page if the list does not continue in it: posts were missed, or the store was replaced.
+    const last = this.posts.at(-1);
+    if (!overview.posts.some(({ position, text }) => position === last?.position && text === last.text)) {
       this.posts = [];
       $("#posts").replaceChildren();
     }
+    const added = overview.posts.filter((post) => post.position > (this.posts.at(-1)?.position ?? -1n));
     this.posts.push(...added);
     $("#posts").append(...added.map(renderPost));
     $("#older").hidden = !this.posts[0]?.position;
@@ -152,7 +201,7 @@ class OpenRoom {
   async showOlder() {
     const first = this.posts[0];
     const older = await this.room.history({ before: first.position });
-    if (this.isClosed || this.posts[0] !== first) return;
+    if (this.closing.signal.aborted || this.posts[0] !== first) return;
     this.posts.unshift(...older);
     $("#posts").prepend(...older.map(renderPost));
     $("#older").hidden = !this.posts[0].position;
@@ -169,30 +218,29 @@ class OpenRoom {
     if (member === owner) {
       item.append(element("small", { textContent: "owner" }));
     } else if (user === owner) {
-      const onclick = () => this.room.remove({ member }).then(throwIfRefused).catch(report);
+      const onclick = () => confirm(`Remove ${member} from this room? They cannot join it again.`) &&
+        this.room.remove({ member }).then(throwIfRefused).catch(report);
       item.append(element("button", { textContent: "Remove", onclick }));
     }
     return item;
   }
+}
 
-  /**
-   * @param {string} text
-   * @param {boolean} isQuestion
-   * @returns {Promise<void>}
-   */
-  send(text, isQuestion) {
-    const pending = renderPost({ author: user, text, is_answer: false });
-    $("#pending").append(pending);
-    $("#scroll").scrollTop = 0;
-    // The client retries either call with one idempotency key, so it posts and charges only once.
-    const options = { timeout: RETRY_MS };
-    const ask = () => api.post(`rooms/${encodeURIComponent(this.id)}/ask`, text, options);
-    const post = () => this.room.post({ text }, options);
-    // One at a time, so that a post cannot overtake one that is being retried.
-    const sent = this.lastSend.then(isQuestion ? ask : post).then(throwIfRefused);
-    this.lastSend = Promise.allSettled([sent]);
-    return sent.finally(() => pending.remove());
-  }
+/**
+ * All attempts share the idempotency key in `options`, so a post appears once, and a question is charged once.
+ * @param {Outgoing} outgoing
+ * @param {object} options
+ * @returns {Promise<void>}
+ */
+async function send({ room, text, isQuestion }, options) {
+  const patient = { ...options, timeout: RETRY_MS };
+  const result = await (isQuestion ? api.post(`rooms/${encodeURIComponent(room)}/ask`, text, patient) : api.Room(room).post({ text }, patient));
+  if (result.ok) return;
+  // A retry would get the same refusal, so the text returns to the input.
+  const restored = `${text} ${sessionStorage.getItem(textKey(room)) ?? ""}`.trim();
+  sessionStorage.setItem(textKey(room), restored);
+  if (room === current.id) $("#text").value = restored;
+  report(new Error(result.error));
 }
 
 /** @returns {Promise<string>} */
@@ -225,15 +273,12 @@ async function listRooms() {
   if (!list.isEqualNode($("#rooms"))) $("#rooms").replaceWith(list);
 }
 
-/** @returns {Promise<void>} */
-async function openRoom() {
+/** @returns {void} */
+function openRoom() {
   current?.close();
-  const opened = new OpenRoom(new URLSearchParams(location.hash.slice(1)).get("room") || "general");
-  current = opened;
-  Object.assign($("#connection"), { textContent: "Connecting…", className: "" });
-  // The first visitor creates the default room. Later ones are refused, and just join it.
-  if (opened.id === "general") await opened.room.create({ name: "general" }).catch(report);
-  await Promise.all([opened.join().catch(report), listRooms()]);
+  current = new OpenRoom(new URLSearchParams(location.hash.slice(1)).get("room") || "general");
+  current.open();
+  listRooms();
 }
 
 /** @param {boolean} isStale The room can be unreachable even while the page is connected. */
@@ -241,19 +286,24 @@ function showStaleness(isStale) {
   $("#connection").textContent = isStale ? "Out of date. Reconnecting…" : "Live";
   $("#connection").classList.toggle("online", !isStale);
   for (const selector of ["#scroll", "#members"]) $(selector).classList.toggle("stale", isStale);
+  if (isStale) return;
+  clearNotice("not-delivered", "outcome-unknown");
+  listRooms();
 }
 
 /** @param {{ value?: number, error?: Error, isStale: boolean }} snapshot */
 function showCredits({ value, error, isStale }) {
   $("#credits").textContent = value === 1 ? "1 credit" : `${value ?? "…"} credits`;
   $("#credits").classList.toggle("stale", isStale);
-  if (error) report(error);
+  if (error) report({ code: "wallet", message: error.message });
+  else clearNotice("wallet", ...(value ? ["NoCredits"] : []));
 }
 
 /** @type {OpenRoom} */
 let current;
 const user = await signIn();
 const api = connect({ url: "/api", token: user });
+const outbox = createOutbox(sessionStorage, `outbox:${user}`, send);
 api.Wallet(user).credits.store({}).subscribe(showCredits);
 
 onSubmit("#create", async () => {
@@ -263,16 +313,19 @@ onSubmit("#create", async () => {
   location.hash = `room=${id}`;
 });
 onSubmit("#compose", async (event) => {
-  const text = $("#text").value;
+  outbox.add({ room: current.id, text: $("#text").value, isQuestion: event.submitter === $("#ask") });
+  sessionStorage.removeItem(textKey(current.id));
   $("#text").value = "";
   $("#text").focus();
-  await current.send(text, event.submitter === $("#ask")).catch((error) => {
-    $("#text").value ||= text;
-    throw error;
-  });
+  $("#scroll").scrollTop = 0;
 });
+$("#text").oninput = () => {
+  sessionStorage.setItem(textKey(current.id), $("#text").value);
+  clearNotice("InvalidInput");
+};
+$("#new-room").oninput = () => clearNotice("InvalidInput", "taken");
 $("#older").onclick = () => current.showOlder().catch(report);
 $("#stop").onclick = () => current.room.stop_answer({ question: current.question }).catch(report);
 addEventListener("hashchange", openRoom);
 setInterval(listRooms, LIST_INTERVAL_MS);
-await openRoom();
+openRoom();

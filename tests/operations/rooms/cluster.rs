@@ -1,6 +1,7 @@
 //! Three `rooms` processes behind nginx, with the manual's configuration.
 
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::path::Path;
 use std::process::{Child, Command};
 
 use tempfile::TempDir;
@@ -26,12 +27,29 @@ pub fn send_sigterm(process: &Child) {
 
 pub struct Node {
     /// For both HTTP and QUIC.
-    address: SocketAddr,
+    pub address: SocketAddr,
     command: Command,
     process: Child,
 }
 
 impl Node {
+    /// Starts a node that forms a cluster of its own.
+    pub fn single(store: &Path, variables: &[(&str, &str)]) -> Self {
+        let [address] = akt_tests::support::free_addresses();
+        let mut command = program();
+        command
+            .args(["--node", "--quiet", "--listen", &address.to_string()])
+            .env("AKT_STORE", format!("sqlite:{}", store.display()))
+            .envs(variables.iter().copied());
+        let mut node = Self {
+            address,
+            process: command.spawn().unwrap(),
+            command,
+        };
+        node.wait_until_ready();
+        node
+    }
+
     /// Sends SIGTERM, and waits until the shutdown has begun.
     pub fn terminate(&self) {
         send_sigterm(&self.process);

@@ -3,6 +3,7 @@
 mod cluster;
 mod launcher;
 mod model;
+mod outages;
 mod restarts;
 mod user;
 

@@ -222,6 +222,9 @@ impl Chat {
         completion.send("public");
         eventually(|| count("public"), |count| *count > 0);
 
+        self.ada
+            .browser
+            .eval("(window.confirm = () => true) && null");
         self.ada.browser.click("#members button");
         eventually(|| self.ada.texts("#members li").len(), |count| *count == 1);
         completion.send("private");

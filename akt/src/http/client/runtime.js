@@ -719,6 +719,60 @@ function createStore(watch) {
     };
     return store;
 }
+export function createOutbox(storage, name, send) {
+    const listeners = new Set();
+    const stored = JSON.parse(storage.getItem(name) ?? "[]");
+    let entries = stored.map(([key, value]) => ({ key, value, hasFailed: true }));
+    let isSending = false;
+    const save = (all) => storage.setItem(name, JSON.stringify(all.map(({ key, value }) => [key, value])));
+    const update = (all) => {
+        entries = all;
+        for (const listener of Array.from(listeners)) {
+            if (listeners.has(listener))
+                notify(listener);
+        }
+        void sendNext();
+    };
+    const remove = (key) => {
+        const rest = entries.filter((entry) => entry.key !== key);
+        notify(() => save(rest));
+        update(rest);
+    };
+    const sendNext = async () => {
+        const next = entries.find((entry) => !entry.hasFailed);
+        if (isSending || !next)
+            return;
+        isSending = true;
+        try {
+            await send(next.value, { idempotencyKey: next.key });
+        }
+        catch (error) {
+            isSending = false;
+            return update(entries.map((entry) => ({ ...entry, hasFailed: true, ...(entry === next && { error }) })));
+        }
+        isSending = false;
+        remove(next.key);
+    };
+    return {
+        add(value) {
+            const all = [...entries, { key: randomKey(), value, hasFailed: false }];
+            save(all);
+            update(all);
+        },
+        retry: (key) => update(entries.map((entry) => (entry.key === key && entry.hasFailed ? { key, value: entry.value, hasFailed: false } : entry))),
+        discard(key) {
+            if (entries.some((entry) => entry.key === key && entry.hasFailed))
+                remove(key);
+        },
+        getSnapshot: () => entries,
+        subscribe(listener) {
+            const report = () => listener(entries);
+            listeners.add(report);
+            notify(report);
+            return () => void listeners.delete(report);
+        },
+    };
+}
 class Session {
     schema;
     options;

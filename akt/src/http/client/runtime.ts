@@ -25,7 +25,7 @@ export interface CallOptions {
   signal?: AbortSignal;
   /** Replaces the random key. With `null`, no key is sent, and a call that needs one is not retried once it may have run. */
   idempotencyKey?: string | null;
-  /** The time limit for all attempts together, in milliseconds. */
+  /** The time limit for all attempts together, in milliseconds. With `Infinity`, the call outlasts any outage. */
   timeout?: number;
 }
 
@@ -67,6 +67,36 @@ export interface ViewStore<T> {
   /** Calls the listener at once, and after each change. */
   readonly subscribe: (listener: (snapshot: Snapshot<T>) => void) => Unsubscribe;
   readonly getSnapshot: () => Snapshot<T>;
+}
+
+/** A value in an outbox. */
+export interface OutboxEntry<T> {
+  /** The idempotency key of all its attempts. */
+  readonly key: string;
+  readonly value: T;
+  /** Whether it waits for `retry` or `discard`, after an error or a reload. An earlier attempt may have taken effect. */
+  readonly hasFailed: boolean;
+  /** What `send` has thrown for it. */
+  readonly error?: unknown;
+}
+
+/** Values that are sent one at a time, and kept until the server has replied. */
+export interface Outbox<T> {
+  /** Stores a value, which JSON must be able to represent, and sends it after the earlier ones. */
+  readonly add: (value: T) => void;
+  /** Sends a failed entry again. */
+  readonly retry: (key: string) => void;
+  /** Removes a failed entry. */
+  readonly discard: (key: string) => void;
+  /** Calls the listener at once, and after each change. */
+  readonly subscribe: (listener: (entries: readonly OutboxEntry<T>[]) => void) => Unsubscribe;
+  readonly getSnapshot: () => readonly OutboxEntry<T>[];
+}
+
+/** The part of the Web Storage API that an outbox needs. */
+export interface OutboxStorage {
+  getItem(name: string): string | null;
+  setItem(name: string, text: string): void;
 }
 
 /** The methods that every client has. */
@@ -987,6 +1017,63 @@ function createStore(watch: Watch): ViewStore<unknown> {
     },
   };
   return store;
+}
+
+/**
+ * Creates an outbox that keeps its entries in `storage` under `name`, so that they outlast a reload.
+ * `send` must pass `options` to its call, which then takes effect once however often it is retried.
+ */
+export function createOutbox<T>(storage: OutboxStorage, name: string, send: (value: T, options: CallOptions) => Promise<unknown>): Outbox<T> {
+  const listeners = new Set<() => void>();
+  const stored = JSON.parse(storage.getItem(name) ?? "[]") as [string, T][];
+  let entries: readonly OutboxEntry<T>[] = stored.map(([key, value]) => ({ key, value, hasFailed: true }));
+  let isSending = false;
+  const save = (all: readonly OutboxEntry<T>[]): void => storage.setItem(name, JSON.stringify(all.map(({ key, value }) => [key, value])));
+  const update = (all: readonly OutboxEntry<T>[]): void => {
+    entries = all;
+    for (const listener of Array.from(listeners)) {
+      if (listeners.has(listener)) notify(listener);
+    }
+    void sendNext();
+  };
+  const remove = (key: string): void => {
+    const rest = entries.filter((entry) => entry.key !== key);
+    notify(() => save(rest));
+    update(rest);
+  };
+  const sendNext = async (): Promise<void> => {
+    const next = entries.find((entry) => !entry.hasFailed);
+    if (isSending || !next) return;
+    isSending = true;
+    try {
+      await send(next.value, { idempotencyKey: next.key });
+    } catch (error) {
+      isSending = false;
+      // The waiting entries fail too, so that none overtakes this one.
+      return update(entries.map((entry) => ({ ...entry, hasFailed: true, ...(entry === next && { error }) })));
+    }
+    isSending = false;
+    remove(next.key);
+  };
+  return {
+    add(value) {
+      const all = [...entries, { key: randomKey(), value, hasFailed: false }];
+      // If the storage refuses the value, the caller still has it.
+      save(all);
+      update(all);
+    },
+    retry: (key) => update(entries.map((entry) => (entry.key === key && entry.hasFailed ? { key, value: entry.value, hasFailed: false } : entry))),
+    discard(key) {
+      if (entries.some((entry) => entry.key === key && entry.hasFailed)) remove(key);
+    },
+    getSnapshot: () => entries,
+    subscribe(listener) {
+      const report = (): void => listener(entries);
+      listeners.add(report);
+      notify(report);
+      return () => void listeners.delete(report);
+    },
+  };
 }
 
 /** Implements calls and subscriptions over either transport. */

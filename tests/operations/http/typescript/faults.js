@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { createClient } from "./runtime.js";
+import { createClient, createOutbox } from "./runtime.js";
 
 const route = (method, mode, repeat) =>
   ({ method, property: method, mode, repeat, verb: "POST", timeout: 8000, input: "json", output: "bigint", error: mode === "call" ? "json" : null });
@@ -556,3 +556,60 @@ for (const grains of [1, 10_000]) {
     assert.equal((await Promise.all(calls)).length, made + 100);
   });
 }
+
+test("a call without a time limit outlasts a long outage", async (t) => {
+  const { room, advance, accept } = setup(t);
+  const limited = codeOf(room.keyed({}));
+  const patient = room.keyed({}, { timeout: Infinity });
+  await advance(3_600_000);
+  assert.equal(await limited, "not-delivered");
+  const socket = await accept();
+  socket.reply({ type: "result", value: "1" });
+  assert.deepEqual(await patient, { ok: true, value: 1n });
+});
+
+function fakeStorage() {
+  const items = new Map();
+  return { getItem: (name) => items.get(name) ?? null, setItem: (name, text) => items.set(name, text) };
+}
+
+const summary = (outbox) => outbox.getSnapshot().map(({ value, hasFailed }) => `${value}${hasFailed ? " failed" : ""}`);
+
+test("an outbox sends in order, and keeps its entries and their keys after a failure or a reload", async (t) => {
+  const { room, advance, accept } = setup(t);
+  const storage = fakeStorage();
+  const open = (name = "posts") => createOutbox(storage, name, (text, options) => room.keyed({ text }, options));
+  const before = open();
+  ["a", "b", "c"].forEach(before.add);
+  const first = await accept();
+  first.reply({ type: "result", value: "1" });
+  await advance(100);
+  const calls = (socket) => socket.sent.filter(({ type }) => type === "call");
+  assert.deepEqual(calls(first).map(({ input }) => input.text), ["a", "b"]);
+  assert.deepEqual(summary(before), ["b", "c"]);
+  assert.deepEqual(summary(open()), ["b failed", "c failed"]);
+  assert.deepEqual(summary(open("other")), []);
+
+  // An entry that is being sent can be neither discarded nor sent twice.
+  const [b, c] = before.getSnapshot();
+  before.discard(b.key);
+  before.retry(b.key);
+  await advance(31_000);
+  assert.deepEqual(summary(before), ["b failed", "c failed"]);
+  assert.deepEqual(before.getSnapshot().map(({ error }) => error?.code), ["outcome-unknown", undefined]);
+
+  const after = open();
+  after.discard(c.key);
+  after.retry(b.key);
+  const second = await accept();
+  assert.deepEqual(calls(second).map((call) => call.idempotency_key), [calls(first)[1].idempotency_key]);
+  second.reply({ type: "result", value: "2" });
+  await advance(100);
+  assert.deepEqual([summary(after), summary(open())], [[], []]);
+});
+
+test("an outbox does not accept a value that it cannot store", () => {
+  const outbox = createOutbox(fakeStorage(), "posts", assert.fail);
+  assert.throws(() => outbox.add(1n), TypeError);
+  assert.deepEqual(summary(outbox), []);
+});
