@@ -13,8 +13,8 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::network::{Backoff, RPCOption};
 use openraft::raft::{
-    AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, AppendResult, SnapshotResponse, StreamAppendResult,
+    TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::{
     AnyError, Config, EmptyNode, Raft, RaftNetworkFactory, RaftNetworkV2, Snapshot, SnapshotPolicy,
@@ -41,6 +41,9 @@ const HEARTBEAT: Duration = Duration::from_millis(250);
 const ELECTION_MIN: Duration = Duration::from_millis(600);
 /// An election starts after this plus a random timeout, well within a lease.
 const ELECTION_MAX: Duration = Duration::from_millis(900);
+/// How many intervals a request without entries may take. It covers an election timeout, so any link
+/// that can elect a leader is fast enough.
+const HEARTBEAT_PATIENCE: u32 = 4;
 const SNAPSHOT_ENTRIES: u64 = 512;
 
 pub(super) struct Replica {
@@ -162,7 +165,12 @@ impl Replica {
     async fn handle(&self, rpc: Rpc) -> Option<Bytes> {
         let raft = &self.raft;
         Some(Bytes::from(match rpc {
-            Rpc::Append(rpc) => cbor::encode(&raft.append_entries(rpc).await.ok()?),
+            Rpc::Append(rpc) => {
+                let result = raft.append_entries(rpc).await.ok()?;
+                // This form lacks the hint of a conflict, so the leader searches for the matching entry.
+                let result: StreamAppendResult<Types> = result.map_err(Into::into);
+                cbor::encode(&result)
+            }
             Rpc::Vote(rpc) => cbor::encode(&raft.vote(rpc).await.ok()?),
             Rpc::PreVote(rpc) => cbor::encode(&raft.pre_vote(rpc).await.ok()?),
             Rpc::Snapshot(vote, meta, snapshot) => cbor::encode(
@@ -271,11 +279,18 @@ impl Network {
         body
     }
 
-    async fn send<T: DeserializeOwned>(&mut self, rpc: Rpc) -> Result<T, Unreachable<Types>> {
-        let response = self
-            .exchange(rpc)
-            .await
-            .and_then(|body| cbor::decode(&body).ok());
+    /// openraft cancels no request. Without a `limit`, this waits until the connection fails.
+    async fn send<T: DeserializeOwned>(
+        &mut self,
+        rpc: Rpc,
+        limit: Option<Duration>,
+    ) -> Result<T, Unreachable<Types>> {
+        let exchange = self.exchange(rpc).boxed();
+        let body = match limit {
+            Some(limit) => time::within(limit, exchange).await.flatten(),
+            None => exchange.await,
+        };
+        let response = body.and_then(|body| cbor::decode(&body).ok());
         response.ok_or_else(|| Unreachable::new(&AnyError::error("the voter did not respond")))
     }
 }
@@ -298,32 +313,42 @@ impl RaftNetworkV2<Types> for Network {
         &mut self,
         rpc: AppendEntriesRequest<Types>,
         _: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types>, RPCError<Types>> {
-        Ok(self.send(Rpc::Append(rpc)).await?)
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
+        // A heartbeat waits for the previous one. Entries can take long to send and to store.
+        let limit = rpc
+            .entries
+            .is_empty()
+            .then(|| self.heartbeat * HEARTBEAT_PATIENCE);
+        let result: StreamAppendResult<Types> = self.send(Rpc::Append(rpc), limit).await?;
+        Ok(result.map_err(Into::into))
     }
 
     async fn vote(
         &mut self,
         rpc: VoteRequest<Types>,
-        _: RPCOption,
+        option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        Ok(self.send(Rpc::Vote(rpc)).await?)
+        Ok(self.send(Rpc::Vote(rpc), Some(option.hard_ttl())).await?)
     }
 
     async fn pre_vote(
         &mut self,
         rpc: VoteRequest<Types>,
-        _: RPCOption,
+        option: RPCOption,
     ) -> Result<VoteResponse<Types>, RPCError<Types>> {
-        Ok(self.send(Rpc::PreVote(rpc)).await?)
+        Ok(self
+            .send(Rpc::PreVote(rpc), Some(option.hard_ttl()))
+            .await?)
     }
 
     async fn transfer_leader(
         &mut self,
         rpc: TransferLeaderRequest<Types>,
-        _: RPCOption,
+        option: RPCOption,
     ) -> Result<TransferLeaderResponse<Types>, RPCError<Types>> {
-        Ok(self.send(Rpc::Transfer(rpc)).await?)
+        Ok(self
+            .send(Rpc::Transfer(rpc), Some(option.hard_ttl()))
+            .await?)
     }
 
     async fn full_snapshot(
@@ -334,7 +359,7 @@ impl RaftNetworkV2<Types> for Network {
         _: RPCOption,
     ) -> Result<SnapshotResponse<Types>, StreamingError<Types>> {
         Ok(self
-            .send(Rpc::Snapshot(vote, snapshot.meta, snapshot.snapshot))
+            .send(Rpc::Snapshot(vote, snapshot.meta, snapshot.snapshot), None)
             .await?)
     }
 

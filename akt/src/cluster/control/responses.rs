@@ -27,7 +27,7 @@ struct Unanswered {
 }
 
 impl Responses {
-    /// Runs before a request, because openraft cancels one that times out.
+    /// Runs before a request, because one that times out is canceled.
     pub(super) fn note_request(&self, node: NodeId, members: &[Member]) {
         let mut all = self.unanswered.lock();
         all.retain(|node, _| members.iter().any(|member| member.node == *node));

@@ -226,7 +226,7 @@ impl Leader {
             raft.change_membership(wanted.clone(), false).await.ok()?;
         }
         let unused: BTreeSet<_> = config
-            .learner_ids()
+            .non_write_voter_ids()
             .filter(|id| !wanted.contains(id))
             .collect();
         if !unused.is_empty() {
