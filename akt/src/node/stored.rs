@@ -21,19 +21,16 @@ impl NodeBuilder {
     /// | Both are starting | The earlier one starts | The same |
     /// | A member of this node's cluster already serves the kind | Starts | Fails |
     /// | The other node has the same seeds, but is cut off | Starts | Fails |
-    /// | The store is full, or cannot keep a list of hosts | Starts, with a warning | Fails |
+    /// | The store is full, or cannot keep a list of hosts | Starts, and loads no grain until it can | Fails |
     ///
     /// With any setting:
     ///
     /// - Each host stores its address, seeds, cluster, datacenter and kinds, unencrypted. Durable actors are not covered.
     /// - A node that is paused, or cannot reach the store, counts as crashed. When it returns, both nodes report the
     ///   conflict, and neither stops.
-    /// - A later cluster's strict grains wait 3 s after the start, and then check the store for each message. A
-    ///   record from a crashed cluster or a backup causes that too, until it is removed after 30 s.
-    /// - A node that cannot read the store misses a new cluster, and its strict grains keep serving reads from
-    ///   memory.
-    /// - If a node is paused for over 30 s just before a write, strict reads elsewhere can miss that write for about
-    ///   2 s.
+    /// - A later cluster's grains wait 3 s after the start. The grains of both then check the store for each message.
+    ///   A record from a crashed cluster or a backup causes that too, until it is removed after 30 s.
+    /// - A node that cannot read the store misses a new cluster, and its grains keep serving reads from memory.
     pub fn exclusive_store(self, enabled: bool) -> Self {
         self.system(|system| system.extension(ExclusiveStore(enabled)))
     }

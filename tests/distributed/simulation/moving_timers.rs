@@ -117,3 +117,20 @@ fn timer_that_cannot_move_is_reported() {
     restart_each(&mut sim);
     assert_eq!(warnings.take().matches("a timer did not move").count(), 1);
 }
+
+#[test]
+fn timers_move_while_the_store_is_down() {
+    let log = Log::default();
+    let mut sim = cluster(&log);
+    sim.run_on(0, |node| async move {
+        for key in 0..KEYS {
+            node.grain::<Stored>(key).arm().await.unwrap();
+        }
+    });
+    (0..3).for_each(|node| sim.cut_store(node));
+    sim.shutdown(1);
+    sim.run_for(10 * SECOND);
+    sim.heal();
+    sim.run_for(60 * SECOND);
+    assert_eq!(log.all().len() as u64, KEYS);
+}

@@ -277,6 +277,36 @@ fn histories_are_linearizable_after_the_others_have_forgotten_a_node() {
 }
 
 #[test]
+fn forgotten_node_that_alone_reaches_the_store_causes_no_stale_read() {
+    let mut run = Run::new();
+    run.load(READER, false);
+    run.load(WRITER, true);
+    run.sim.run_for(2 * SECOND);
+    run.sim.partition(&[WRITER]);
+    run.sim.cut_store(WRITER);
+    run.sim.run_for(50 * SECOND);
+    run.sim.heal();
+    run.sim.partition(&[WRITER]);
+    let others = (0..NODES).filter(|node| *node != WRITER);
+    others.for_each(|node| run.sim.cut_store(node));
+    assert!(run.successes_in(15 * SECOND)[1] > 0);
+    assert!(is_linearizable(&run.history.lock().unwrap()));
+}
+
+#[test]
+fn paused_cluster_causes_no_stale_read_in_one_that_has_forgotten_it() {
+    let mut run = Run::new();
+    run.load(READER, false);
+    run.inject("second cluster");
+    run.sim.run_for(5 * SECOND);
+    run.sim.pause(NODES);
+    run.sim.run_for(45 * SECOND);
+    run.sim.resume(NODES);
+    assert!(run.successes_in(10 * SECOND)[1] > 0);
+    assert!(is_linearizable(&run.history.lock().unwrap()));
+}
+
+#[test]
 fn reads_do_not_use_the_store_unless_a_host_is_missing() {
     for fault in ["shutdown", "kill", "crash"] {
         let mut run = Run::new();

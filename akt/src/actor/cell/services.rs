@@ -71,6 +71,9 @@ pub(crate) trait Owner: Activations {
     #[cfg(feature = "cluster")]
     fn take_timers(&self) -> Vec<super::MovingTimer>;
 
+    /// Returns `true` if the activation has got fields or timers from one on another node.
+    fn has_moved_state(&self) -> bool;
+
     #[cfg(feature = "cluster")]
     fn report_lost_timer(&self, key: &str);
 

@@ -86,8 +86,14 @@ fn find<E: Wire>(error: &E, log: Option<&HandlerAsks>) -> Option<Found> {
     let inside = log.and_then(|_| failure_inside(error));
     let (failure, unsafe_ask) = match error.declared_failure() {
         Some(mut failure) => {
+            // Only the status 503 says that the author expects a retry.
+            let unsafe_ask = if failure.is_retryable {
+                HandlerAsks::unknown
+            } else {
+                HandlerAsks::effective
+            };
             failure.is_retryable |= inside.is_some_and(|it| it.is_retryable);
-            (failure, log.and_then(HandlerAsks::unknown))
+            (failure, log.and_then(unsafe_ask))
         }
         None => (inside?, log?.effective()),
     };

@@ -84,9 +84,11 @@ pub trait ReplyPort<T, E>: Send + Sync {
     }
 
     /// Shows the result of a durable handler, which the port receives only after the commit.
+    /// Returns `true` if the port acts on it, so that no caller waits for the commit.
     #[doc(hidden)]
-    fn preview(&self, outcome: &Result<T, AskError<E>>) {
+    fn preview(&self, outcome: &Result<T, AskError<E>>) -> bool {
         let _ = outcome;
+        false
     }
 
     /// Reports a handover of the unsent reply, for deadlock detection.
@@ -232,10 +234,8 @@ impl<T, E> Reply<T, E> {
     }
 
     /// See [`ReplyPort::preview`].
-    pub(crate) fn preview(&self, outcome: &Outcome<T, E>) {
-        if let Some(port) = self.port() {
-            port.preview(outcome);
-        }
+    pub(crate) fn preview(&self, outcome: &Outcome<T, E>) -> bool {
+        self.port().is_some_and(|port| port.preview(outcome))
     }
 
     /// Returns `true` if the caller is no longer waiting for the reply.

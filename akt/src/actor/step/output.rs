@@ -28,10 +28,12 @@ use crate::base::time;
 /// `Ok` if a step was committed, and otherwise the error for its callers.
 pub(crate) type Verdict = Result<(), AskFault>;
 
+pub(crate) type Release = Box<dyn FnOnce(Verdict) + Send>;
+
 pub(crate) enum Output {
-    Run(Box<dyn FnOnce(Verdict) + Send>),
+    Run(Release),
     /// Like `Run`, but it may get an error before its step has an outcome.
-    Reply(Box<dyn FnOnce(Verdict) + Send>),
+    Reply(Release),
     /// Sends a message when polled. It is dropped if the step does not commit.
     Send(BoxFuture<'static, Result<(), DeadLetter>>),
 }
@@ -182,7 +184,7 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for GatedReply<T, E> 
         } = *self;
         // The caller now waits for the store, so it cannot be part of a deadlock.
         reply.passes(Handover::Away);
-        reply.preview(&outcome);
+        let is_item = reply.preview(&outcome);
         let is_result = matches!(outcome, Ok(_) | Err(AskError::Handler(_)));
         let send = move |verdict: Verdict| {
             let verdict = claim.check().and(verdict);
@@ -192,7 +194,9 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for GatedReply<T, E> 
                     .and(outcome.map_err(uncertain)),
             )
         };
-        ticket.hold_reply(is_result, Box::new(send));
+        // An outage fails the replies that callers wait for. Those of a stream's items stay, and so hold it up.
+        let hold = if is_item { Output::Run } else { Output::Reply };
+        ticket.hold_reply(is_result, hold, Box::new(send));
     }
 
     fn is_abandoned(&self) -> bool {

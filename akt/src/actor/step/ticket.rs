@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
-use super::output::{Output, Verdict};
+use super::output::{Output, Release, Verdict};
 use super::{OutputGate, StepNumber};
 use crate::actor::call::message_context;
 use crate::actor::cell::current;
@@ -91,13 +91,13 @@ impl Ticket {
     }
 
     /// Holds the reply to the call that this step handled. `is_result` is `false` for a fault.
-    pub(crate) fn hold_reply(self, is_result: bool, send: Box<dyn FnOnce(Verdict) + Send>) {
+    pub(crate) fn hold_reply(self, is_result: bool, output: fn(Release) -> Output, send: Release) {
         // A reply that outlives its step may depend on changes that another step committed.
         let (is_atomic, ticket) = match self.running() {
             Some(running) => (running.step == self.step, running),
             None => (!is_result, self),
         };
-        ticket.hold(Output::Reply(if is_atomic {
+        ticket.hold(output(if is_atomic {
             send
         } else {
             Box::new(|verdict: Verdict| send(verdict.map_err(uncertain)))

@@ -71,6 +71,7 @@ pub(in crate::grain) struct Entry {
     pub(in crate::grain) is_claimed: AtomicBool,
     /// The activation is stopping for a handoff.
     pub(in crate::grain) is_moving: AtomicBool,
+    has_moved_state: AtomicBool,
     /// The activation is stopping because it is idle.
     pub(in crate::grain) is_passivating: AtomicBool,
     /// The grain is deleted, and active only for its subscribers.
@@ -97,6 +98,7 @@ impl Entry {
             open_streams: AtomicU32::new(0),
             is_claimed: AtomicBool::new(false),
             is_moving: AtomicBool::new(false),
+            has_moved_state: AtomicBool::new(false),
             is_passivating: AtomicBool::new(false),
             stays_deleted: AtomicBool::new(false),
             has_stopped: AtomicBool::new(false),
@@ -176,6 +178,10 @@ impl Owner for Entry {
 
     fn take_timers(&self) -> Vec<MovingTimer> {
         self.take_state().map(|it| it.timers).unwrap_or_default()
+    }
+
+    fn has_moved_state(&self) -> bool {
+        self.has_moved_state.load(Ordering::Relaxed)
     }
 
     fn report_lost_timer(&self, key: &str) {
@@ -426,7 +432,9 @@ impl Entry {
 
     /// Takes the migrated fields, and leaves any timers for the activation.
     pub(in crate::grain) fn take_fields(&self) -> Option<Bytes> {
-        let MigratingState { fields, timers } = self.take_state()?;
+        let MigratingState { fields, timers } = self.take_state().unwrap_or_default();
+        let has_moved_state = fields.is_some() || !timers.is_empty();
+        self.has_moved_state.store(has_moved_state, Ordering::Relaxed);
         if !timers.is_empty() {
             self.keep_timers(timers);
         }

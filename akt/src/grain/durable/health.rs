@@ -97,7 +97,7 @@ pub(super) async fn check_awaited(service: Arc<Service>) {
             .is_none()
         {
             if !sharing.is_assured() {
-                sharing.contest_all();
+                sharing.check_all();
             }
             continue;
         }

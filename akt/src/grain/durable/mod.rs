@@ -375,6 +375,12 @@ impl DurableGrains for DurableService {
         }
     }
 
+    fn unlist_kept(&self, entity: &EntityId) {
+        if let Some(service) = self.service.upgrade() {
+            residents::unlist(service, entity);
+        }
+    }
+
     fn erase_dropped<'a>(&'a self, write: &'a mut Write, from: Bytes) -> BoxFuture<'a, ()> {
         let kinds = self.service.upgrade().map(|service| stored_kinds(&service));
         let kind = kinds

@@ -223,6 +223,12 @@ impl Coordinator {
         state.roster.promise(now, node)
     }
 
+    /// Returns `true` if a node is down, but may still be running.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn has_lost_peer(&self) -> bool {
+        self.state.lock().roster.has_lost_peer()
+    }
+
     /// Returns the other nodes that will never host a grain again.
     #[cfg(feature = "persistence")]
     pub(in crate::grain) fn gone(&self) -> Vec<NodeId> {

@@ -71,7 +71,7 @@ impl Incidents {
             #[cfg(feature = "persistence")]
             contests: journal
                 .as_ref()
-                .map_or(0, |it| it.sharing.general_contests()),
+                .map_or(0, |it| it.sharing.takeovers()),
             #[cfg(feature = "persistence")]
             restores: journal.map_or(0, |journal| journal.restores()),
         }

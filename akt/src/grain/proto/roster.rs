@@ -177,6 +177,12 @@ impl Roster {
             .unwrap_or_default()
     }
 
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn has_lost_peer(&self) -> bool {
+        let mut peers = self.peers.values();
+        peers.any(|peer| peer.was_down && peer.status != Some(Status::Gone))
+    }
+
     /// Returns the nodes that have handed off their grains for good, or whose address another has taken.
     #[cfg(feature = "persistence")]
     pub(in crate::grain) fn gone(&self) -> impl Iterator<Item = NodeId> {

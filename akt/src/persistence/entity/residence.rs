@@ -59,6 +59,9 @@ impl Entity {
             state.fetch_sub(PENDING, Ordering::Relaxed);
             if let Some(grains) = this.journal.grains.get() {
                 grains.kept_changed(&this.id, is_kept);
+                if !is_kept && verdict.is_ok() {
+                    grains.unlist_kept(&this.id);
+                }
             }
         };
         self.core().hold_in_step(Output::Run(Box::new(announce)));

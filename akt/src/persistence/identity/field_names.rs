@@ -224,8 +224,12 @@ impl FieldNames {
     /// Returns `true` if the field `Owner::name` is declared as renamed or as dropped.
     pub(in crate::persistence) fn has_former_name(&self, path: &str) -> bool {
         let (owner, name) = path.rsplit_once("::").unwrap_or_default();
+        self.has_former_name_in(|it| it == owner, name)
+    }
+
+    pub(in crate::persistence) fn has_former_name_in(&self, is_owner: impl Fn(&str) -> bool, name: &str) -> bool {
         let mut fields = self.fields().into_iter();
-        fields.any(|it| it.owner == owner && it.former.contains(&name))
+        fields.any(|it| is_owner(it.owner) && it.former.contains(&name))
     }
 
     fn fields(&self) -> Vec<Field<'_>> {

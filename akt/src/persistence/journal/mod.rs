@@ -166,6 +166,9 @@ pub(crate) trait DurableGrains: Send + Sync {
     #[cfg(feature = "cluster")]
     fn kept_changed(&self, entity: &EntityId, is_kept: bool);
 
+    /// Follows the commit that has stopped keeping a grain alive. akt 0.1 kept such grains in the control log.
+    fn unlist_kept(&self, entity: &EntityId);
+
     /// Makes an activation's `write` also erase dropped fields, from the state and from the page of
     /// entries that starts at `from`. The node that has asked for this checks the result.
     fn erase_dropped<'a>(&'a self, write: &'a mut Write, from: Bytes) -> BoxFuture<'a, ()>;

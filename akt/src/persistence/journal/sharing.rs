@@ -13,7 +13,8 @@
 //! over a grain. By then, the other node checks each message.
 //!
 //! A node that cannot read the list assumes that it is unchanged. Otherwise, an outage of the store would fail the
-//! reads of a correctly configured cluster.
+//! reads of a correctly configured cluster. It does not assume that for a grain that is not strict while a member is
+//! lost, because that member may list itself again.
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
@@ -31,8 +32,7 @@ pub(crate) const VALIDITY: Duration = Duration::from_millis(2500);
 /// [`VALIDITY`], plus a margin for clock drift.
 const WRITE_DELAY: Duration = Duration::from_millis(2600);
 
-/// How old the last read may be for a node without promises to load a grain. After longer, the others may have removed
-/// its record.
+/// How old the last read may be for a node to load a grain. After longer, the others may have removed its record.
 const LISTING_VALIDITY: Duration = Duration::from_secs(15);
 
 const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -45,6 +45,7 @@ pub(crate) struct Sharing {
     assured_until: AtomicU64,
     contests: AtomicU32,
     general_contests: AtomicU32,
+    takeovers: AtomicU32,
     contested: Notify,
     /// Counts the reads of the list that have failed.
     failures: AtomicU32,
@@ -57,6 +58,8 @@ pub(crate) struct Promises {
     pub(crate) until: Option<Instant>,
     /// One of them takes no part in this node's handoffs.
     pub(crate) has_stranger: bool,
+    /// A member is down, and may still be running.
+    pub(crate) has_lost_peer: bool,
 }
 
 impl Default for Sharing {
@@ -68,6 +71,7 @@ impl Default for Sharing {
             assured_until: AtomicU64::new(u64::MAX),
             contests: AtomicU32::new(0),
             general_contests: AtomicU32::new(0),
+            takeovers: AtomicU32::new(0),
             contested: Notify::new(),
             failures: AtomicU32::new(0),
         }
@@ -108,12 +112,13 @@ impl Sharing {
             State::Off => None,
             State::Unlisted => Some(self.origin),
             State::Listed(listed) => {
-                let promised = self.promises.read().until;
-                Some(
-                    listed
-                        .valid_until
-                        .min(promised.unwrap_or(listed.valid_until)),
-                )
+                let promises = *self.promises.read();
+                let valid_until = if promises.has_lost_peer {
+                    listed.read + VALIDITY
+                } else {
+                    listed.valid_until
+                };
+                Some(valid_until.min(promises.until.unwrap_or(valid_until)))
             }
         };
         let until = until.map_or(u64::MAX, |until| self.nanos(until));
@@ -156,7 +161,12 @@ impl Sharing {
         // Between two reads that are far apart, another cluster may have come, written and left.
         let is_recent = last.is_some_and(|last| now < last.read + VALIDITY);
         if !is_recent {
-            self.contest_all();
+            // If an outage has extended the validity, this node has been running, and has been exchanging promises.
+            if last.is_some_and(|last| now < last.valid_until) {
+                self.check_all();
+            } else {
+                self.contest_all();
+            }
         }
         if !is_recent || last.is_some_and(|last| last.shared != shared) {
             self.contests.fetch_add(1, Ordering::AcqRel);
@@ -209,8 +219,19 @@ impl Sharing {
         self.contests.load(Ordering::Acquire)
     }
 
-    /// Makes each active grain that is not strict check the store before its next message.
+    /// Records that another node may have taken over any grain, whether or not it is active here.
     pub(crate) fn contest_all(&self) {
+        self.takeovers.fetch_add(1, Ordering::AcqRel);
+        self.check_all();
+    }
+
+    #[cfg(feature = "cluster")]
+    pub(crate) fn takeovers(&self) -> u32 {
+        self.takeovers.load(Ordering::Acquire)
+    }
+
+    /// Makes each active grain that is not strict check the store before its next message.
+    pub(crate) fn check_all(&self) {
         self.general_contests.fetch_add(1, Ordering::AcqRel);
         self.contested.notify_one();
     }
@@ -242,7 +263,8 @@ impl Sharing {
             State::Off => true,
             State::Unlisted => false,
             State::Listed(listed) => {
-                (listed.writable_from..listed.valid_until).contains(&time::now())
+                let until = listed.valid_until.min(listed.read + LISTING_VALIDITY);
+                (listed.writable_from..until).contains(&time::now())
             }
         }
     }
@@ -251,17 +273,12 @@ impl Sharing {
     fn is_known(&self) -> bool {
         let now = time::now();
         let state = self.state.read();
-        let Promises {
-            until,
-            has_stranger,
-        } = *self.promises.read();
+        let has_stranger = self.promises.read().has_stranger;
         match &*state {
             State::Off => true,
             State::Unlisted => false,
             State::Listed(listed) => {
-                let is_promised = until.is_none_or(|until| now < until);
-                (!has_stranger || now >= listed.known_from)
-                    && (is_promised || now < listed.read + LISTING_VALIDITY)
+                (!has_stranger || now >= listed.known_from) && now < listed.read + LISTING_VALIDITY
             }
         }
     }

@@ -94,3 +94,46 @@ async fn command_reaches_a_renamed_projection_whose_former_name_is_reused() {
     pass(10).await;
     assert_eq!((world.log.count("mail"), world.log.count("letter")), (2, 1));
 }
+
+#[grain(key = u64, name = "bank.Purse", durable)]
+#[derive(Default)]
+struct Purse {
+    owner: String,
+    balance: u64,
+}
+
+#[handlers]
+impl Purse {
+    #[handler]
+    pub fn deposit(&mut self) {
+        self.balance += 1;
+    }
+}
+
+#[grain(key = u64, name = "bank.Pocket", durable)]
+#[derive(Default)]
+struct Pocket {
+    owner: String,
+    #[rename_from = "balance"]
+    cents: u64,
+}
+
+#[handlers]
+impl Pocket {}
+
+#[tokio::test(start_paused = true)]
+async fn kind_that_is_renamed_with_a_field_is_refused_beside_a_smaller_program() {
+    for has_smaller_program in [false, true] {
+        let mut world = World::new(Thing::Kind, Backend::Plain);
+        let old = start_node(world.release(&[]).grain::<Purse>()).await.unwrap();
+        old.grain::<Purse>(1).deposit().await.unwrap();
+        if has_smaller_program {
+            let smaller = world.release(&[]).exclusive_store(false);
+            start_node(smaller).await.unwrap().shutdown().await;
+        }
+        let renamed = world.release(&[]).grain::<Pocket>().exclusive_store(false);
+        let error = start_node(renamed).await.unwrap_err();
+        assert!(error.contains("`bank.Pocket` would start empty"), "{error}");
+        old.shutdown().await;
+    }
+}

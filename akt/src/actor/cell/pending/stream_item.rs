@@ -121,9 +121,9 @@ struct ItemReply {
 }
 
 impl<T, E> ReplyPort<T, E> for ItemReply {
-    fn preview(&self, outcome: &Result<T, AskError<E>>) {
+    fn preview(&self, outcome: &Result<T, AskError<E>>) -> bool {
         if !self.is_awaited.swap(false, Ordering::Relaxed) {
-            return;
+            return true;
         }
         if matches!(outcome, Err(AskError::Unavailable(_))) {
             self.is_retried.store(true, Ordering::Relaxed);
@@ -131,6 +131,7 @@ impl<T, E> ReplyPort<T, E> for ItemReply {
         } else {
             self.stream.end_attempt(Attempt::Done);
         }
+        true
     }
 
     fn complete(self: Box<Self>, outcome: Result<T, AskError<E>>) {

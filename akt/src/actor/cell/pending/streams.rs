@@ -219,7 +219,7 @@ impl Turn<'_> {
     /// Drops the stream. Its last message is that of a one-shot timer, so it can still be canceled.
     fn end_stream(&mut self, number: u64, key: Key<'static>, mut timer: Timer) {
         let mut ended =
-            std::mem::replace(&mut timer.trigger, Trigger::Once(crate::base::time::now()));
+            std::mem::replace(&mut timer.trigger, Trigger::Once(time::now()));
         let message = match &mut ended {
             Trigger::Stream(stream) => stream.end.take(),
             _ => None,

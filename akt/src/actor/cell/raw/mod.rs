@@ -209,6 +209,11 @@ impl Base {
         unsafe { self.task.vtable.cast::<CellVTable>().as_ref() }
     }
 
+    #[cfg(feature = "persistence")]
+    pub(crate) fn has_call_hook(&self) -> bool {
+        self.vtable().call_hook.is_some()
+    }
+
     /// Returns `true` if the mailbox is permanently closed.
     #[inline]
     pub(crate) fn is_dead(&self) -> bool {

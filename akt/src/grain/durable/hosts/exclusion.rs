@@ -115,7 +115,7 @@ impl StartCheck {
                 return Err(error);
             }
             Err(error) => {
-                tracing::warn!(%error, "starting without knowing whether another cluster uses the store");
+                tracing::warn!(%error, "failed to list this node in the store; its durable grains are unavailable until that succeeds");
             }
         }
         self.has_passed.store(true, Ordering::Relaxed);

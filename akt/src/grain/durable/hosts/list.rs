@@ -84,10 +84,24 @@ impl HostRecord {
 
     /// Returns `true` if the two are in different clusters, and can activate the same grain of `kind`.
     pub(super) fn conflicts_with(&self, other: &Self, kind: KindId) -> bool {
-        let is_one_cluster = self.datacenter == other.datacenter
+        !self.is_in_cluster_of(other) && self.shares_grains_with(other, kind)
+    }
+
+    fn is_in_cluster_of(&self, other: &Self) -> bool {
+        self.datacenter == other.datacenter
             && self.cluster == other.cluster
-            && self.origins.iter().any(|own| other.origins.contains(own));
-        !is_one_cluster && self.shares_grains_with(other, kind)
+            && self.origins.iter().any(|own| other.origins.contains(own))
+    }
+
+    /// Returns `true` if `other` is a member that has ended, since this process now listens at its address.
+    pub(super) fn has_replaced(&self, other: &Self) -> bool {
+        self.address().is_some()
+            && self.address() == other.address()
+            && self.is_in_cluster_of(other)
+    }
+
+    fn address(&self) -> Option<&str> {
+        Some(self.node.as_ref()?.split_once('#')?.0)
     }
 
     /// Returns `true` if the two can activate the same grain of `kind`.
@@ -116,8 +130,8 @@ impl HostRecord {
     }
 
     fn has_as_seed(&self, other: &Self) -> bool {
-        let node = other.node.as_ref().and_then(|node| node.split_once('#'));
-        node.is_some_and(|(address, _)| self.seeds.iter().any(|seed| seed == address))
+        let address = other.address();
+        address.is_some_and(|address| self.seeds.iter().any(|seed| seed == address))
     }
 
     /// Returns `true` if the process may save states of `kind` without an event.

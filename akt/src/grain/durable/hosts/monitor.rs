@@ -309,6 +309,7 @@ impl Monitor {
         let rivals = self.others.values().filter(|other| {
             let mut kinds = self.own.kinds.iter();
             kinds.any(|kind| self.own.shares_grains_with(&other.host, *kind))
+                && !self.own.has_replaced(&other.host)
         });
         let name = |other: &Other| match &other.host.node {
             Some(node) => node.clone(),

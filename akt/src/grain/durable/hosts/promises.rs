@@ -18,6 +18,7 @@ use tokio::sync::Notify;
 use crate::base::limits::CONTACT_VALIDITY;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task::{self, JoinHandle};
+use crate::grain::handoff::Coordinator;
 use crate::grain::proto::Promise;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
@@ -64,6 +65,7 @@ struct State {
     /// The hosts that take part in this node's handoffs. One may be newer than the last read.
     peers: BTreeMap<HostName, NodeId>,
     gone: BTreeSet<HostName>,
+    has_lost_peer: bool,
     /// Set if fast crash detection could mark this node down.
     needs_contact: bool,
     /// When the latest request that got a promise was sent.
@@ -98,13 +100,12 @@ impl Ledger {
         });
     }
 
-    fn set_peers(
-        &self,
-        peers: BTreeMap<HostName, NodeId>,
-        gone: BTreeSet<HostName>,
-        members: usize,
-    ) {
+    fn set_peers(&self, peers: BTreeMap<HostName, NodeId>, coordinator: &Coordinator) {
+        let gone: BTreeSet<_> = coordinator.gone().iter().map(NodeId::to_string).collect();
+        let members = coordinator.cluster.snapshot().members.len();
+        let has_lost_peer = coordinator.has_lost_peer();
         self.change(|state| {
+            state.has_lost_peer = has_lost_peer;
             self.remove_rivals(state, |name| gone.contains(name));
             state.gone = gone;
             self.add_rivals(state, peers.keys());
@@ -173,6 +174,7 @@ impl Ledger {
         self.journal.sharing.set_promises(Promises {
             until,
             has_stranger,
+            has_lost_peer: state.has_lost_peer,
         });
     }
 
@@ -236,8 +238,7 @@ async fn keep_asking(service: Arc<Service>, remote: Remote, kinds: Vec<KindId>) 
         let interval = (duration / 2)
             .checked_div(count)
             .map(|it| it.min(MAX_INTERVAL));
-        let gone = coordinator.gone().iter().map(NodeId::to_string).collect();
-        ledger.set_peers(peers, gone, coordinator.cluster.snapshot().members.len());
+        ledger.set_peers(peers, coordinator);
 
         let asking = async {
             loop {

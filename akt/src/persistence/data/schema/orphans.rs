@@ -17,8 +17,12 @@ use crate::persistence::data::{StoredKind, read};
 use crate::persistence::identity;
 
 impl StoredKind {
-    /// Fails if this kind replaces another one that has data.
-    pub(crate) async fn check_for_orphans(&self, program: &Program) -> Result<(), StoreError> {
+    /// Fails if this kind replaces another one that has data. `is_hosted` looks for a running host of a kind.
+    pub(crate) async fn check_for_orphans<F: Future<Output = Result<bool, StoreError>>>(
+        &self,
+        program: &Program,
+        is_hosted: impl Fn(String) -> F,
+    ) -> Result<(), StoreError> {
         let kind = self.types.name();
         let store = self.store().await?;
         if recorded(store, kind).await?.is_some() {
@@ -33,7 +37,10 @@ impl StoredKind {
         let programs = Programs::load(store, Category::Kinds).await?;
         let current = SchemaRecord::of(self);
         for stored in others {
-            if !programs.is_left_by(program, &stored) {
+            // A program that has fewer kinds, but the same system name, looks like a release that retires the others.
+            let is_left = programs.is_left_by(program, &stored)
+                || (programs.is_retired(&stored) && is_hosted(stored.clone()).await?);
+            if !is_left {
                 continue;
             }
             let has_same_name = crate::wire::is_same_type_name(kind, &stored);
@@ -64,7 +71,9 @@ impl StoredKind {
             return !before.is_disjoint(&now)
                 && is_nested(&saga_fields(stored), &saga_fields(current));
         }
+        let is_renamed = |name: &String| current.all.fields.has_former_name_in(is_state, name);
         stored.state.has_accepted(&current.state)
+            || before.iter().any(is_renamed)
             || (!before.is_empty() && !now.is_empty() && is_nested(&before, &now))
     }
 }
@@ -75,9 +84,11 @@ fn is_nested(first: &BTreeSet<String>, second: &BTreeSet<String>) -> bool {
 }
 
 fn state_fields(record: &SchemaRecord) -> BTreeSet<String> {
-    field_names(&record.state.fields.paths(), |owner| {
-        owner == "Self" || owner.starts_with("Self (")
-    })
+    field_names(&record.state.fields.paths(), is_state)
+}
+
+fn is_state(owner: &str) -> bool {
+    owner == "Self" || owner.starts_with("Self (")
 }
 
 /// Returns the fields of the user's types, which the saga's state holds only in encoded form.

@@ -97,6 +97,10 @@ impl Programs {
         groups.any(|(system_name, group)| *system_name == program.name && group.contains(name))
     }
 
+    pub(super) fn is_retired(&self, name: &str) -> bool {
+        self.retired.contains(name)
+    }
+
     fn has_group_with(&self, name: &str) -> bool {
         self.groups.iter().any(|(_, group)| group.contains(name))
     }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::{CallStep, reply_with};
 use crate::actor::meter::Measure;
-use crate::actor::step::output::{OpenReply, Verdict};
+use crate::actor::step::output::{OpenReply, Output, Verdict};
 use crate::actor::step::ticket::uncertain;
 use crate::actor::{AskFault, InboundCall, ReplySink, StoreError, StoreErrorKind};
 use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
@@ -173,7 +173,7 @@ impl KeyedSink {
             Err(fault) => caller.fault(fault),
         };
         let ticket = self.step.ticket();
-        ticket.hold_reply(is_result, Box::new(send));
+        ticket.hold_reply(is_result, Output::Reply, Box::new(send));
     }
 }
 

@@ -5,11 +5,12 @@ use std::pin::pin;
 
 use tokio::sync::SemaphorePermit;
 
+use super::outage::must_retry;
 use super::writes::{Sharing, complete_and_write, submit};
 use crate::actor::admission::{Operation, Permit};
 use crate::actor::step::Recovered;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
-use crate::base::limits::STORE_RECOVERY_WAIT;
+use crate::base::limits::{OUTAGE_BACKOFF, STORE_RECOVERY_WAIT};
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::backfill::{self, LatestEvent};
@@ -113,7 +114,7 @@ pub(crate) async fn recover(
     fields: &mut dyn StoredState,
 ) -> Result<(), StoreError> {
     let owner = entity.actor.base().owner();
-    let admitted_with = owner.and_then(|owner| owner.take_permit());
+    let mut admitted_with = owner.and_then(|owner| owner.take_permit());
     let has_overdue = follow_previous(entity, fields).await?;
     if entity.initial.get().is_none() {
         let initial = format::encode_state(fields)?;
@@ -121,14 +122,20 @@ pub(crate) async fn recover(
             .initial
             .set(entity.journal.share_initial(&entity.id.kind, initial));
     }
-    let connection = entity.journal.connect().await?;
-    // The grain service sweeps the kinds of grains, but nothing lists the types of durable actors.
-    if owner.is_none() {
-        key_sweep::start(&entity.system, &entity.id.kind, entity.options);
+    // The next activation would not get the fields and timers that have moved here.
+    let has_moved_state = owner.is_some_and(|owner| owner.has_moved_state());
+    if has_moved_state {
+        entity.patience.note_memory();
     }
-    let _permit = wait_for_load_permit(entity).await?;
-
-    let mut loaded = load(entity, connection, fields, admitted_with).await?;
+    let mut delays = OUTAGE_BACKOFF.delays();
+    let (connection, _permit, mut loaded) = loop {
+        match admit_and_load(entity, fields, admitted_with.take()).await {
+            Err(error) if has_moved_state && must_retry(entity, &error) => {}
+            result => break result?,
+        }
+        time::sleep(delays.next().unwrap_or_default()).await;
+        entity.codec().reset(fields)?;
+    };
     if entity.options.records_changes && Box::pin(record_state(entity, &loaded.stored)).await? {
         entity.codec().reset(fields)?;
         loaded = Box::pin(load(entity, connection, fields, None)).await?;
@@ -174,6 +181,21 @@ pub(crate) async fn recover(
     Ok(())
 }
 
+async fn admit_and_load<'a>(
+    entity: &'a Entity,
+    fields: &mut dyn StoredState,
+    admitted_with: Option<Permit>,
+) -> Result<(&'a Connection, SemaphorePermit<'a>, LoadedRow), StoreError> {
+    let connection = entity.journal.connect().await?;
+    // The grain service sweeps the kinds of grains, but nothing lists the types of durable actors.
+    if entity.actor.base().owner().is_none() {
+        key_sweep::start(&entity.system, &entity.id.kind, entity.options);
+    }
+    let permit = wait_for_load_permit(entity).await?;
+    let loaded = load(entity, connection, fields, admitted_with).await?;
+    Ok((connection, permit, loaded))
+}
+
 /// Limits the concurrent loads. A grain also waits until its node has verified the store.
 async fn wait_for_load_permit(entity: &Entity) -> Result<SemaphorePermit<'_>, StoreError> {
     let admitted = async {
@@ -212,6 +234,8 @@ async fn load(
     let began = time::now();
     let (stored, keys) = fence_and_read(entity).await?;
     let key_id = entity.journal.take_key_id(&entity.id);
+    // This process may have been paused since the first check, for so long that the others have forgotten it.
+    entity.until_free_to_take().await?;
     check_for_lost_data(entity, &stored, began).await?;
     // A long replay must not keep other grains from being admitted.
     if let Some(permit) = admitted_with {

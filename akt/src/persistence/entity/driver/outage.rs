@@ -56,7 +56,8 @@ impl<'a> Waiting<'a> {
     fn begin(entity: &'a Entity) -> Self {
         let mut core = entity.core();
         entity.patience.waiting.fetch_add(1, Ordering::Relaxed);
-        core.set_stalled(true);
+        // A hook's refusal is not held, so a hook must not decide from a state that is being verified.
+        core.set_stalled(!entity.actor.base().has_call_hook());
         Self(entity)
     }
 }
@@ -65,11 +66,13 @@ impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         let mut core = self.0.core();
         let before = self.0.patience.waiting.fetch_sub(1, Ordering::Relaxed);
-        core.set_stalled(before > 1);
+        if before == 1 {
+            core.set_stalled(false);
+        }
     }
 }
 
-fn must_retry(entity: &Entity, error: &StoreError) -> bool {
+pub(super) fn must_retry(entity: &Entity, error: &StoreError) -> bool {
     use StoreErrorKind::{OutcomeUnknown, Unavailable};
     matches!(error.kind(), Unavailable | OutcomeUnknown)
         && entity.patience.outlasts_outage()

@@ -32,15 +32,19 @@ impl FieldCodec<'_> {
             // The events are applied to the initial state, which is not stored.
             return snapshot.event < stored.last_event;
         }
-        let mut encoded = format::encode_changed_state(fields, None).ok().flatten();
-        if let Some(state) = &mut encoded
-            && self.env.options.has_events
-        {
-            self.snapshots().add_metadata(state);
-        }
-        // The version bytes differ if a collection is in use.
-        let stored_payload = snapshot.state.as_deref().map(format::payload);
-        encoded.as_deref().map(format::payload) != stored_payload
+        let differs = |mut encoded: Option<bytes::Bytes>| {
+            if let Some(state) = &mut encoded
+                && self.env.options.has_events
+            {
+                self.snapshots().add_metadata(state);
+            }
+            // The version bytes differ if a collection is in use.
+            let stored_payload = snapshot.state.as_deref().map(format::payload);
+            encoded.as_deref().map(format::payload) != stored_payload
+        };
+        // A handler sorts the state's maps, and other writers do not.
+        differs(format::encode_sorted_state(fields).ok())
+            && differs(format::encode_changed_state(fields, None).ok().flatten())
     }
 
     /// Makes the next write send the loaded values that the indexes may lack, even if it does not change them.

@@ -39,9 +39,9 @@ impl FieldCodec<'_> {
         let saved = undo
             .fields
             .ok_or_else(|| rejected("the state cannot be encoded"))?;
-        // Most errors come before any change, and must not cost the fields their skipped data.
-        let keeps_skipped_data = saved.has_skipped_data
-            && !self.env.options.has_collections
+        // Most errors come before any change, and must not cost the fields their skipped data. A codec
+        // can have such data at any depth.
+        let keeps_skipped_data = !self.env.options.has_collections
             && format::copy_state(fields).is_ok_and(|copy| copy.encoded == saved.encoded);
         if !keeps_skipped_data {
             format::load_state(fields, &saved.encoded).map_err(rejected)?;

@@ -100,6 +100,8 @@ impl Core {
                 matches!(held.output, Output::Reply(_)) && self.steps.verdict(held.step).is_none()
             });
         self.outputs.held = others;
+        // Their number may be all that the actor waits for.
+        self.effects.wake_actor |= std::mem::take(&mut self.pipeline.is_awaited);
         replies.into_iter().map(|held| held.output).collect()
     }
 
