@@ -1,4 +1,4 @@
-# Alert rules for akt nodes. docs/observability.md says what to check; adjust the thresholds to your load.
+# Alert rules for akt nodes. docs/metrics.md says what to check; adjust the thresholds to your load.
 groups:
   - name: akt
     rules:
