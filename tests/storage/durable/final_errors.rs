@@ -314,6 +314,16 @@ impl Order {
     }
 
     #[handler]
+    pub async fn charge_and_call(
+        &mut self,
+        trouble: Trouble,
+        ctx: &Ctx<Self>,
+    ) -> Result<(), GatewayError> {
+        ctx.grain::<Wallet>(1).charge().await.unwrap();
+        gateway(&ctx.system(), trouble)
+    }
+
+    #[handler]
     pub fn mail_later(&mut self, earlier: Earlier, repeats: bool, ctx: &mut Ctx<Self>) {
         if repeats {
             ctx.reminder("mail").every(secs(100), |me| me.mail(earlier));
@@ -476,6 +486,27 @@ async fn each_error_in_each_wrapper_by_each_way() {
                 Box::pin(check_cell(trouble, wrapper, way)).await;
             }
         }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_status_503_lets_a_retry_repeat_an_ask() {
+    for (trouble, charges) in [(Trouble::Internal, 1), (Trouble::Retryable, 2)] {
+        let (node, _) = host().await;
+        for _ in 0..2 {
+            let ask = node
+                .grain::<Order>(1)
+                .charge_and_call(trouble)
+                .idempotency_key("k")
+                .await;
+            ask.unwrap_err();
+        }
+        assert_eq!(
+            node.grain::<Wallet>(1).charges().await,
+            Ok(charges),
+            "{trouble:?}"
+        );
+        node.shutdown().await;
     }
 }
 

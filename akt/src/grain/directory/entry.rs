@@ -434,7 +434,8 @@ impl Entry {
     pub(in crate::grain) fn take_fields(&self) -> Option<Bytes> {
         let MigratingState { fields, timers } = self.take_state().unwrap_or_default();
         let has_moved_state = fields.is_some() || !timers.is_empty();
-        self.has_moved_state.store(has_moved_state, Ordering::Relaxed);
+        self.has_moved_state
+            .store(has_moved_state, Ordering::Relaxed);
         if !timers.is_empty() {
             self.keep_timers(timers);
         }

@@ -69,9 +69,7 @@ impl Incidents {
         Self {
             generation: coordinator.fence.generation(),
             #[cfg(feature = "persistence")]
-            contests: journal
-                .as_ref()
-                .map_or(0, |it| it.sharing.takeovers()),
+            contests: journal.as_ref().map_or(0, |it| it.sharing.takeovers()),
             #[cfg(feature = "persistence")]
             restores: journal.map_or(0, |journal| journal.restores()),
         }

@@ -227,7 +227,11 @@ impl FieldNames {
         self.has_former_name_in(|it| it == owner, name)
     }
 
-    pub(in crate::persistence) fn has_former_name_in(&self, is_owner: impl Fn(&str) -> bool, name: &str) -> bool {
+    pub(in crate::persistence) fn has_former_name_in(
+        &self,
+        is_owner: impl Fn(&str) -> bool,
+        name: &str,
+    ) -> bool {
         let mut fields = self.fields().into_iter();
         fields.any(|it| is_owner(it.owner) && it.former.contains(&name))
     }

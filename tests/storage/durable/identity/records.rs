@@ -125,7 +125,9 @@ impl Pocket {}
 async fn kind_that_is_renamed_with_a_field_is_refused_beside_a_smaller_program() {
     for has_smaller_program in [false, true] {
         let mut world = World::new(Thing::Kind, Backend::Plain);
-        let old = start_node(world.release(&[]).grain::<Purse>()).await.unwrap();
+        let old = start_node(world.release(&[]).grain::<Purse>())
+            .await
+            .unwrap();
         old.grain::<Purse>(1).deposit().await.unwrap();
         if has_smaller_program {
             let smaller = world.release(&[]).exclusive_store(false);
