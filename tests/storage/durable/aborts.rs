@@ -6,6 +6,8 @@ use akt::actor::{StreamSender, Streaming, WaitId};
 use akt::grain::{Calls, GrainKind, TransactionError};
 use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
+use akt::persistence::store::EntityId;
+use akt::wire::KeyBytes;
 use akt_tests::support::{Latch, eventually};
 
 use crate::durable::fixtures::*;
@@ -341,16 +343,15 @@ async fn stale_grain_does_not_end_the_other_activations() {
     let [room, stale] = [0, 1].map(|key| node.grain::<Room>(key));
     room.freeze().await.unwrap();
     stale.add(1).await.unwrap();
-    let other = hosting(store, &Latch::default()).exclusive_store(false);
-    let other = other.start().await.unwrap();
-    other.grain::<Room>(1).add(1).await.unwrap();
+    let key = KeyBytes::of(&1_u64).unwrap().as_slice().to_vec();
+    supersede(&store, EntityId::new("akt-tests.Room", key)).await;
     let error = node
         .transaction((room.add(1), stale.add(1)))
         .await
         .unwrap_err();
     assert!(error.is_transient(), "{error}");
     assert_eq!(room.view().await, Ok(frozen_with(0, &[])));
-    assert_eq!(stale.view().await.unwrap().balance, 2);
+    assert_eq!(stale.view().await.unwrap().balance, 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -283,7 +283,7 @@ async fn taken_collection_ends_with_its_handler() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn failed_read_cancels_the_handler() {
+async fn read_waits_for_the_store_if_the_grain_has_memory() {
     let (store, _node, board) = with_three_items().await;
     let faulty = store.clone();
     let (resumed, has_resumed) = tokio::sync::oneshot::channel();
@@ -292,11 +292,10 @@ async fn failed_read_cancels_the_handler() {
         faulty.inject(Fault::Down);
         resumed.send(board.log.get(0).await).unwrap();
     });
-    assert_eq!(kind(call.await), Unavailable);
-    assert!(has_resumed.await.is_err());
+    assert_eq!(call.await, Err(AskError::Timeout));
     store.heal();
-    pass(10).await;
-    assert_eq!(board.items().await.unwrap(), [0, 1, 2]);
+    assert_eq!(has_resumed.await, Ok(Some(0)));
+    assert_eq!(board.items().await.unwrap(), [0, 1, 2, 3]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -339,9 +338,13 @@ async fn undecodable_entry_fails_its_readers_until_it_is_removed() {
 #[tokio::test(start_paused = true)]
 async fn superseded_activation_reads_no_newer_entry() {
     let (store, _node, old) = with_three_items().await;
+    let entry = entry_records(&store, "Board").await.remove(0);
+    supersede(&store, entry.entity).await;
+    assert_eq!(kind(old.items().await), Superseded);
+    assert_eq!(old.items().await.unwrap(), [0, 1, 2]);
+
     let (_other, new) = open(&store).await;
     new.push(3).await.unwrap();
-    assert_eq!(kind(old.items().await), Superseded);
     assert_eq!(old.items().await.unwrap(), [0, 1, 2, 3]);
 }
 

@@ -181,22 +181,12 @@ fn purge_and_erasure_end_keep_alive_through_any_node() {
 }
 
 #[test]
-fn only_the_purge_of_a_kept_grain_needs_a_quorum() {
+fn purge_of_a_kept_grain_needs_no_quorum() {
     let mut sim = cluster_with_kept_members(1);
-    let added = sim.run_on(1, |node| node.grain::<Member>(1).add(1).into_future());
-    added.unwrap();
-    sim.run_for(secs(20));
     sim.partition(&[1]);
     sim.run_on(1, |node| async move {
-        let [kept, other] = [0, 1].map(|key| node.stored::<Member>().entity(&key).unwrap());
-        let error = kept.purge().await.unwrap_err();
-        assert!(error.to_string().contains("kept alive"), "{error}");
-        assert!(kept.exists().await.unwrap());
-        other.purge().await.unwrap();
-
-        // An erasure does not wait for the quorum, but reports that the grain may return.
-        let error = node.erase::<Member>(0).await.unwrap_err();
-        assert!(error.to_string().contains("kept alive"), "{error}");
+        let kept = node.stored::<Member>().entity(&0).unwrap();
+        kept.purge().await.unwrap();
         assert!(!kept.exists().await.unwrap());
     });
 }

@@ -260,6 +260,12 @@ pub async fn stored(store: &MemoryStore, key: &str) -> Vec<u64> {
         .unwrap()
 }
 
+/// Raises an entity's epoch, as the load of an activation does, but without a node that lists itself.
+pub async fn supersede(store: &MemoryStore, entity: EntityId) {
+    let sync = akt::persistence::store::LogSync::Awaited;
+    store.activate(vec![entity], sync).await.unwrap();
+}
+
 pub fn entity(kind: &str, key: &str) -> EntityId {
     EntityId::new(
         kind,

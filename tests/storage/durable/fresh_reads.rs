@@ -316,11 +316,12 @@ fn reads_do_not_use_the_store_unless_a_host_is_missing() {
             }
         });
         run.load(READER, false);
-        assert_eq!(run.commits_in(10 * SECOND), 0);
+        // An idle node probes the store. A check would write each register.
+        assert!(run.commits_in(10 * SECOND) < REGISTERS);
         run.inject(fault);
         run.sim
             .run_for(if fault == "shutdown" { 3 } else { 50 } * SECOND);
-        assert_eq!(run.commits_in(10 * SECOND), 0, "{fault}");
+        assert!(run.commits_in(10 * SECOND) < REGISTERS, "{fault}");
     }
 }
 

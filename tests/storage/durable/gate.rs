@@ -117,10 +117,11 @@ async fn kept_reply_waits_for_the_handler_that_sends_it() {
     let kept = a.push_and_wait(1).into_future();
     pass(1).await;
     store.inject(Fault::Full);
-    assert_eq!(
-        kind(run(&a, |list, _| list.waiting.take().unwrap().ok(7)).await),
-        Unavailable
-    );
+    let answer = run(&a, |list, _| {
+        list.items.push(2);
+        list.waiting.take().unwrap().ok(7);
+    });
+    assert_eq!(kind(answer.await), Unavailable);
     // Its own handler was committed, so "nothing was written" would be false.
     assert_eq!(kind(kept.await), OutcomeUnknown);
 }
@@ -141,7 +142,7 @@ async fn slow_store_applies_backpressure() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn tells_to_a_stuck_actor_are_bounded_and_do_not_block() {
+async fn tells_to_a_stuck_actor_are_bounded_and_wait_only_once() {
     let (_, node, a) = start().await;
     let stuck = node
         .system()
@@ -150,14 +151,13 @@ async fn tells_to_a_stuck_actor_are_bounded_and_do_not_block() {
         .await
         .unwrap();
     stuck.suspend().unwrap();
-    let began = tokio::time::Instant::now();
-    run(
+    let flood = run(
         &a,
         move |_, _| while stuck.note(String::new()).tell().is_ok() {},
-    )
-    .await
-    .unwrap();
-    assert!(began.elapsed() < secs(1));
+    );
+    assert_eq!(flood.await, Err(AskError::Timeout));
+    pass(31).await;
+    assert_eq!(a.items().await, Ok(vec![]));
     assert_eq!(node.system().dead_letter_count(), OUTPUTS_MAX - 1);
 }
 

@@ -350,7 +350,9 @@ impl Run {
                 .inspect(|fault| store.inject(**fault));
         }
         let attempts = async {
+            let mut ticks = tokio::time::interval(Duration::from_millis(10));
             loop {
+                ticks.tick().await;
                 let reply = match self.model.is_second {
                     true => second::call(node, call).await,
                     false => first::call(node, call).await,

@@ -168,8 +168,10 @@ async fn node_starts_after_crashes_and_on_the_copy_of_a_store_in_use() {
     for item in 1..5 {
         let began = Instant::now();
         let node = list_host(store.clone()).start().await.unwrap();
-        assert_eq!(list(&node, "a").push(item).await, Ok(item));
         assert!(began.elapsed() <= RESTART_DELAY, "{:?}", began.elapsed());
+        // A node that was only paused could answer from memory until then.
+        assert_eq!(list(&node, "a").push(item).await, Ok(item));
+        assert!(began.elapsed() < secs(3), "{:?}", began.elapsed());
         originals.push(node);
         store = store.backup();
     }
@@ -238,7 +240,7 @@ async fn node_that_cannot_list_itself_starts_with_a_warning() {
     earlier.shutdown().await;
     store.inject(Fault::Full);
     list_host(store).start().await.unwrap();
-    assert!(warnings.take().contains("without knowing"));
+    assert!(warnings.take().contains("failed to list this node"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -256,8 +258,7 @@ async fn reads_catch_up_with_a_second_node_that_was_not_refused() {
     pass(3).await;
     assert_eq!(here.items().await, Ok(vec![8, 100]));
 
-    // The activation on the second node may need an attempt to learn that it is superseded.
-    while list(&second, "a").push(1).await.is_err() {}
+    list(&second, "a").push(1).await.unwrap();
     second.shutdown().await;
     pass(2).await;
     assert_eq!(here.items().await, Ok(vec![8, 100, 1]));
@@ -265,6 +266,7 @@ async fn reads_catch_up_with_a_second_node_that_was_not_refused() {
     // Neither a node that is alone nor one that refuses another needs the store for reads.
     assert_refused(list_host(store.clone())).await;
     pass(2).await;
+    here.items().await.unwrap();
     store.inject(Fault::Unreachable);
     pass(15).await;
     assert_eq!(here.items().await, Ok(vec![8, 100, 1]));

@@ -156,7 +156,7 @@ async fn named_actor_loads_before_its_start_hook() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn named_actor_reloads_after_a_resume_and_an_outage() {
+async fn named_actor_reloads_after_a_resume_and_outlasts_an_outage() {
     let (store, node, _) = start().await;
     let spawn = node.system().spawn(Total(5, Log::default())).name("total");
     let total = spawn
@@ -166,13 +166,14 @@ async fn named_actor_reloads_after_a_resume_and_an_outage() {
     assert_eq!(total.add(13).await, Err(AskError::Panicked));
     assert_eq!(total.add(1).await, Ok(6));
     store.inject(Fault::Down);
+    assert_eq!(kind(total.add(1).await), OutcomeUnknown);
     for _ in 0..30 {
         assert_eq!(kind(total.add(1).await), Unavailable);
         pass(1).await;
     }
     store.heal();
-    pass(1).await;
-    assert_eq!(total.add(1).await, Ok(7));
+    pass(3).await;
+    assert_eq!(total.add(1).await, Ok(8));
 }
 
 #[tokio::test(start_paused = true)]

@@ -13,7 +13,7 @@ use crate::actor::traits::Protocol;
 /// A message that has not been sent yet, with its target. See [`Protocol::defer`].
 pub struct DeferredSend {
     pub(crate) sending: BoxFuture<'static, Result<Option<Callee>, SendFault>>,
-    pub(in crate::actor) path: Box<dyn FnOnce() -> crate::actor::ActorPath + Send>,
+    pub(in crate::actor) path: Box<dyn Fn() -> crate::actor::ActorPath + Send>,
 }
 
 impl DeferredSend {

@@ -115,11 +115,7 @@ impl Turn<'_> {
             if context.has_expired() {
                 return self.expired(message, &origin);
             }
-            if context.is_of_tick() {
-                self.base().note_marked_message(message.is_ask());
-            }
-            self.extras().context = Some(context);
-            self.engine().has_context = true;
+            self.keep_context(context, message);
         }
         if self.vtable().has_options {
             let Some(options) = self.options_of(message) else {
@@ -152,6 +148,14 @@ impl Turn<'_> {
                 self.free_unused_extras();
             }
         }
+    }
+
+    fn keep_context(&mut self, context: MessageContext, message: &dyn AnyMessage) {
+        if context.is_of_tick() {
+            self.base().note_marked_message(message.is_ask());
+        }
+        self.extras().context = Some(context);
+        self.engine().has_context = true;
     }
 
     fn judge(&self, requester: &dyn Requester) -> Verdict {

@@ -82,6 +82,7 @@ pub struct Durability<A> {
 
 /// Returns `true` if code that uses these fields of an actor may change a cache. `None` stands for all fields.
 #[must_use]
+#[allow(clippy::indexing_slicing, reason = "a constant cannot call `get`")]
 pub const fn may_change_cache<A>(
     durability: &Option<Durability<A>>,
     used: Option<&[&str]>,

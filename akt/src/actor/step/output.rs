@@ -1,6 +1,7 @@
 //! Replies and messages that wait for a durable step to commit.
 
 use std::any::TypeId;
+use std::cell::RefCell;
 use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
@@ -10,6 +11,7 @@ use futures_util::future::BoxFuture;
 
 use super::error_watch::watch;
 use super::ticket::{Ticket, uncertain};
+use crate::actor::ActorPath;
 use crate::actor::call::deferred_send::{DeferredSend, refuse};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::origin::Origin;
@@ -38,6 +40,25 @@ pub(crate) enum Output {
     Send(BoxFuture<'static, Result<(), DeadLetter>>),
 }
 
+tokio::task_local! {
+    /// The recipients for which the last message has waited in vain.
+    static STUCK: RefCell<Vec<ActorPath>>;
+}
+
+/// Runs a task that releases outputs. A recipient that takes no messages delays it once, and not for each of them.
+#[cfg(feature = "persistence")]
+pub(crate) fn releasing_outputs<F: Future>(task: F) -> impl Future<Output = F::Output> {
+    STUCK.scope(RefCell::default(), task)
+}
+
+fn take_stuck(path: &dyn Fn() -> ActorPath) -> bool {
+    let take = |stuck: &RefCell<Vec<ActorPath>>| {
+        let mut stuck = stuck.borrow_mut();
+        stuck.extract_if(.., |it| *it == path()).count() > 0
+    };
+    STUCK.try_with(take).unwrap_or(false)
+}
+
 impl DeferredSend {
     fn hold(mut self, ticket: Ticket, method: &'static str) {
         let context = MessageContext::current();
@@ -51,7 +72,16 @@ impl DeferredSend {
                 self.sending.poll_unpin(cx)
             });
             // The sender has been told that the message is accepted, so even a tell waits for capacity.
-            let reason = match time::within(DURABLE_SEND_TIMEOUT, sending).await {
+            let was_stuck = take_stuck(&*self.path);
+            let sent = if was_stuck {
+                tokio::task::unconstrained(sending).now_or_never()
+            } else {
+                time::within(DURABLE_SEND_TIMEOUT, sending).await
+            };
+            if sent.is_none() {
+                let _ = STUCK.try_with(|stuck| stuck.borrow_mut().push((self.path)()));
+            }
+            let reason = match sent {
                 Some(Ok(_)) => return Ok(()),
                 Some(Err(SendFault::Stopped)) => DeadLetterReason::Stopped,
                 Some(Err(SendFault::MailboxFull)) | None => DeadLetterReason::MailboxFull,
@@ -102,7 +132,7 @@ impl Ticket {
 /// Returns the running actor's identity, if it is a grain that must stay deleted and has this path. A grain has two
 /// paths: that of its activation, and that of its key.
 #[cfg(feature = "cluster")]
-fn deleted_grain_at(path: &dyn Fn() -> crate::actor::ActorPath) -> Option<u64> {
+fn deleted_grain_at(path: &dyn Fn() -> ActorPath) -> Option<u64> {
     let actor = current::actor()?;
     let owner = actor.base().owner()?;
     let stays_deleted = owner.stays_deleted().load(Ordering::Relaxed);

@@ -35,6 +35,9 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// How soon a restore of the store that this node has noticed leads to a scan.
 const RESTORE_POLL: Duration = Duration::from_secs(60);
 
+/// A view counts as joined once all nodes agree on it, which does not change its epoch.
+const JOIN_POLL: Duration = Duration::from_millis(100);
+
 /// Sets whether a durable grain is kept alive: in its running step, or else in a step of its own.
 pub(in crate::grain) fn set_kept(
     service: Arc<Service>,
@@ -131,6 +134,11 @@ impl Kind<'_> {
                 });
                 (view.epoch, share)
             };
+            let wait = if share.is_some() {
+                RESTORE_POLL
+            } else {
+                JOIN_POLL
+            };
             if let Some(share) = share {
                 let has_only_grown = known.is_some_and(|known| {
                     known.hosts.is_subset(&share.hosts)
@@ -141,7 +149,7 @@ impl Kind<'_> {
                 }
                 known = Some(share);
             }
-            time::within(RESTORE_POLL, coordinator.changed(epoch)).await;
+            time::within(wait, coordinator.changed(epoch)).await;
         }
     }
 

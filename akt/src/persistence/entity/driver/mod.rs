@@ -30,7 +30,7 @@ use crate::actor::call::message_context::Scope;
 use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
 use crate::actor::step::StepNumber;
-use crate::actor::step::output::Output;
+use crate::actor::step::output::{Output, releasing_outputs};
 use crate::actor::step::ticket::Gated;
 use crate::actor::{InboundCall, StoreError, StoreErrorKind};
 use crate::base::panic::contain;
@@ -41,12 +41,12 @@ use crate::persistence::journal::superseded;
 use crate::persistence::store::DueBy;
 
 pub(super) fn spawn(entity: &Entity) {
-    let driver = in_system(entity, run(entity.to_arc()).boxed());
+    let driver = in_system(entity, releasing_outputs(run(entity.to_arc())).boxed());
     task::spawn_on(entity.system.runtime(), driver);
 }
 
 pub(super) fn start_here(entity: &Entity) {
-    let mut driver = in_system(entity, run(entity.to_arc()).boxed());
+    let mut driver = in_system(entity, releasing_outputs(run(entity.to_arc())).boxed());
     let _outside_the_step = (Gated::enter(None), Scope::enter(None));
     if (&mut driver).now_or_never().is_none() {
         task::spawn_on(entity.system.runtime(), driver);

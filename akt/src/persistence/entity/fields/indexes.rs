@@ -32,7 +32,7 @@ impl FieldCodec<'_> {
             // The events are applied to the initial state, which is not stored.
             return snapshot.event < stored.last_event;
         }
-        let differs = |mut encoded: Option<bytes::Bytes>| {
+        let differs = |mut encoded: Option<Bytes>| {
             if let Some(state) = &mut encoded
                 && self.env.options.has_events
             {

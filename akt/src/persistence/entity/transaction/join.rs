@@ -47,7 +47,7 @@ pub(crate) fn admit_transaction(
             (response, _) => reply_with(caller, response.map_or(&[], |response| response)),
         };
         // Every way in which the step can end releases this, also a failure of an earlier one.
-        core.hold_in_step(Output::Run(Box::new(respond)));
+        core.hold_in_step(Output::Reply(Box::new(respond)));
     }
     core.join(Box::new(PartCall { request, key }));
     let step = core.current();
