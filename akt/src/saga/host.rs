@@ -104,6 +104,7 @@ impl<S: Saga> Host<S> {
     async fn load_steps(&mut self, ctx: &mut Ctx<Self>) -> Result<(), StartError> {
         self.function.get_mut().stop();
         let entity = ctx.entity();
+        entity.note_derived_memory();
         self.steps = StepRecords::load(&ctx.system(), &entity.id, &self.state).await?;
         self.wake = None;
         self.awaited_page = None;

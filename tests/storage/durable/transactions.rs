@@ -433,21 +433,20 @@ async fn cycle_through_an_actor_times_out() {
 #[tokio::test(start_paused = true)]
 async fn stale_grain_aborts_even_a_read_or_an_error() {
     let (store, node, [a, b]) = bank().await;
-    let other = hosting(store.clone()).exclusive_store(false);
-    let other = other.start().await.unwrap();
-    let [_, elsewhere] = wallets(&other);
+    let key = KeyBytes::of(&1_u64).unwrap().as_slice().to_vec();
+    let row = EntityId::new("Wallet", key);
     let is_transient =
         |error: TransactionError<_>| error.is_transient() && !error.may_have_committed();
-    b.add(0).await.unwrap();
-    elsewhere.add(5).await.unwrap();
-    let stale = node.transaction(vec![a.take(0), b.take(5)]).await;
+    b.add(5).await.unwrap();
+    supersede(&store, row.clone()).await;
+    let stale = node.transaction(vec![a.take(0), b.take(50)]).await;
     assert!(stale.is_err_and(is_transient));
     assert_eq!(balances(&node).await, (10, 5));
 
-    while elsewhere.add(5).await.is_err() {}
+    supersede(&store, row).await;
     let stale = node.transaction((a.get(), b.get())).await;
     assert!(stale.is_err_and(|error| error.is_transient()));
-    assert_eq!(balances(&node).await, (10, 10));
+    assert_eq!(balances(&node).await, (10, 5));
 }
 
 #[tokio::test(start_paused = true)]

@@ -259,12 +259,17 @@ async fn erasure_deletes_everything_and_the_grain_starts_again() {
 async fn writes_in_flight_do_not_survive_erasure() {
     let vault = Vault::default();
     let node = vault.node().await;
-    let other = vault.node().await;
+    // A second node would make each call check the store before it writes.
+    let eraser = vault
+        .under(1)
+        .wrap(Arc::new(vault.store.clone()))
+        .await
+        .unwrap();
     note(&node, 1, "a").await;
-    note(&other, 2, "sender").await;
+    note(&node, 2, "sender").await;
     vault.store.inject(Fault::Stalled);
     let own = node.grain::<Account>(1).note("b".into()).into_future();
-    let sent = other
+    let sent = node
         .grain::<Account>(2)
         .note_at(1, "c".into())
         .into_future();
@@ -273,7 +278,8 @@ async fn writes_in_flight_do_not_survive_erasure() {
         pass(1).await;
         vault.store.heal();
     };
-    let (erased, ()) = tokio::join!(other.erase::<Account>(1), heal);
+    let first = account(1);
+    let (erased, ()) = tokio::join!(eraser.erase(&first), heal);
     assert_eq!((erased, sent.await), (Ok(()), Ok(())));
     assert_store_error(own.await, Superseded, "");
     pass(60).await;

@@ -36,7 +36,8 @@ pub struct Account {
     balance: u64,
     is_frozen: bool,
     notes: Vec<String>,
-    #[transient(keep)]
+    /// With a `#[transient]` field, the grain would not share its commits with a saga.
+    #[message(codec = skip)]
     held: Mutex<Option<Reply<u64>>>,
 }
 

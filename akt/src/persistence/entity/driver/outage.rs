@@ -15,8 +15,7 @@ use crate::persistence::store::unavailable;
 
 /// Whether an activation waits for the store to return.
 pub(in crate::persistence::entity) struct Patience {
-    /// A saga's memory is derived from its journal.
-    is_saga: bool,
+    is_memory_derived: AtomicBool,
     has_memory: AtomicBool,
     /// The operations that are waiting. The driver has one, and the running handler may have others.
     waiting: AtomicU8,
@@ -25,7 +24,7 @@ pub(in crate::persistence::entity) struct Patience {
 impl Patience {
     pub(in crate::persistence::entity) fn of(env: &Env) -> Self {
         Self {
-            is_saga: env.id.kind.starts_with("akt.Saga"),
+            is_memory_derived: AtomicBool::new(false),
             has_memory: AtomicBool::new(env.options.has_transient_fields),
             waiting: AtomicU8::new(0),
         }
@@ -36,7 +35,7 @@ impl Patience {
     }
 
     pub(in crate::persistence::entity) fn outlasts_outage(&self) -> bool {
-        !self.is_saga && self.has_memory.load(Ordering::Relaxed)
+        !self.is_memory_derived.load(Ordering::Relaxed) && self.has_memory.load(Ordering::Relaxed)
     }
 
     pub(super) fn is_waiting(&self) -> bool {
@@ -46,6 +45,17 @@ impl Patience {
     pub(in crate::persistence::entity) fn outage(&self) -> Option<StoreError> {
         self.is_waiting()
             .then(|| unavailable("an earlier write is waiting for the store to return"))
+    }
+}
+
+#[cfg(feature = "saga")]
+impl Entity {
+    /// Declares that the next activation rebuilds all of this one's memory from the store, as a saga does.
+    /// This must precede the first write.
+    pub(crate) fn note_derived_memory(&self) {
+        self.patience
+            .is_memory_derived
+            .store(true, Ordering::Relaxed);
     }
 }
 
