@@ -35,7 +35,7 @@ jobs:
           - name: services
             command: .ci/run tools services
           - name: mongodb
-            command: .ci/run mongodb
+            command: .ci/full mongodb
     steps:
       - uses: actions/checkout@v4
         with:
@@ -96,7 +96,7 @@ jobs:
           - name: marketplace 2
             command: AKT_FIRST_SEED=2500 AKT_RUNS=2500 .ci/full marketplace
           - name: mongodb
-            command: .ci/full mongodb mongodb_scaling
+            command: .ci/full mongodb_sharded mongodb_scaling
           - name: concurrency
             command: .ci/full loom shuttle mutations
           - name: sanitizers and cost
