@@ -1,4 +1,4 @@
-//! Tests and the benchmark on sharded clusters. `.ci/full mongodb mongodb_scaling` runs them.
+//! Tests and the benchmark on sharded clusters. `.ci/full mongodb_sharded mongodb_scaling` runs them.
 
 #![allow(
     missing_debug_implementations,

@@ -89,9 +89,9 @@ fn values_match_the_golden_file() -> TestResult {
     let landing: Zoned = "1969-07-20T21:17:40.125+01:00[Europe/Paris]".parse()?;
     let local = landing.datetime();
     let jiff = JiffTimes(landing.timestamp(), local.date(), local.time(), local);
-    let local: NaiveDateTime = "1969-07-20T21:17:40.125".parse()?;
+    let local: NaiveDateTime = "1969-07-20T21:17:40.125".parse().unwrap();
     let chrono = ChronoTimes(
-        "1969-07-20T20:17:40.125Z".parse()?,
+        "1969-07-20T20:17:40.125Z".parse().unwrap(),
         local.date(),
         local.time(),
         local,
