@@ -101,7 +101,9 @@ fn every_code_has_a_case() {
 fn error_docs_match_diagnostics() {
     let manual = include_str!("../../akt/docs/errors.md");
     // These need nested macro expansion or type information. `ui-tests/fail` covers them.
-    let by_rustc = ["AKT0008", "AKT0082", "AKT0083", "AKT0084", "AKT0093"];
+    let by_rustc = [
+        "AKT0008", "AKT0082", "AKT0083", "AKT0084", "AKT0093", "AKT0105",
+    ];
     for section in manual.split("\n## ").filter(|text| text.starts_with("AKT")) {
         let code = &section[..7];
         if by_rustc.contains(&code) {

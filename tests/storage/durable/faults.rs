@@ -38,6 +38,8 @@ async fn activation_fails_during_an_outage_and_recovers() {
         }
     }
     store.heal();
+    // After such a long outage, a load needs a read of the list of hosts, and the last one is still stuck.
+    pass(11).await;
     assert_eq!(list(&node, "b").push(1).await, Ok(1));
 }
 

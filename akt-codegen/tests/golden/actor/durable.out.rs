@@ -192,12 +192,12 @@ impl ::akt::__private::ActorSpec for Account {
     ::akt::__private::Durable > ::describe_stored; use ::akt::__private::NotCollection as
     _; ::akt::__private::check_recorded_field(& ::akt::__private::CollectionProbe:: < u64
     > ::KIND); ::akt::__private::check_transient_field(&
-    ::akt::__private::CollectionProbe:: < Cache > ::KIND); __options.has_events = true;
-    __options.has_transient_fields = true; __options.snapshot_version = 2; __options
-    .keep_events = 10; __options }; fn describe_stored(__schema : & mut
-    ::akt::__private::StoredSchema) { __schema.version(2); __schema.field("balance",
-    ::akt::__private::stored_part_of:: < u64 > ()); __schema
-    .annotate_names("balance|sum"); __schema.annotate_dropped(& ["note"]);
+    ::akt::__private::CollectionProbe:: < Cache > ::KIND); __options.caches = &
+    ["cache"]; __options.has_events = true; __options.has_transient_fields = true;
+    __options.snapshot_version = 2; __options.keep_events = 10; __options }; fn
+    describe_stored(__schema : & mut ::akt::__private::StoredSchema) { __schema
+    .version(2); __schema.field("balance", ::akt::__private::stored_part_of:: < u64 >
+    ()); __schema.annotate_names("balance|sum"); __schema.annotate_dropped(& ["note"]);
     ::akt::__private::describe_events:: < Self > (__schema); } } #[automatically_derived]
     impl ::akt::__private::EventSourced for Account { type Event = Event; }
 }

@@ -207,6 +207,12 @@ const _: () = {
                 _ => ::akt::__private::HandlerOptions::PLAIN,
             }
         }
+        const NEEDS_ABORT_HOOK: ::core::primitive::bool = {
+            ::akt::__private::may_change_cache(
+                &<<rooms::DoorRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::DURABILITY,
+                ::core::option::Option::Some(&["code"]),
+            )
+        };
         const INLINE: ::core::primitive::bool = true;
         #[inline]
         fn is_inline(&self) -> ::core::primitive::bool {

@@ -97,6 +97,12 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __CounterProtocol {
+        const NEEDS_ABORT_HOOK: ::core::primitive::bool = {
+            ::akt::__private::may_change_cache(
+                &<<CounterRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::DURABILITY,
+                ::core::option::Option::None,
+            )
+        };
         #[inline]
         fn is_immediate(&self) -> ::core::primitive::bool {
             match self {
@@ -481,6 +487,12 @@ const _: () = {
         }
     }
     const _: () = ::akt::__private::assert_future_fits::<Counter>("slow");
+    const _: () = ::core::assert!(
+        ! ::akt::__private::may_change_cache(& < < CounterRef as
+        ::akt::__private::DeclaredRef > ::Actor as ::akt::__private::ActorSpec >
+        ::DURABILITY, ::core::option::Option::None), "{}",
+        "an `Err` from `slow` restores the stored fields, but not the `#[transient]` ones\n\nhelp: mark those `#[transient(keep)]` if they do not depend on the stored fields, or else repair them in an `#[on(abort)]` hook\nsee:  akt::docs::errors#akt0105"
+    );
     const __ALL_TRAVEL: ::core::primitive::bool = {
         use ::akt::__private::NotTravelling as _;
         let __all = true;

@@ -64,6 +64,12 @@ const _: () = {
     }
     #[automatically_derived]
     impl facade::__private::Protocol for __AccountProtocol {
+        const NEEDS_ABORT_HOOK: ::core::primitive::bool = {
+            facade::__private::may_change_cache(
+                &<<AccountRef as facade::__private::DeclaredRef>::Actor as facade::__private::ActorSpec>::DURABILITY,
+                ::core::option::Option::Some(&["balance"]),
+            )
+        };
         #[inline]
         fn is_immediate(&self) -> ::core::primitive::bool {
             true

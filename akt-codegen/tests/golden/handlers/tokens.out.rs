@@ -136,6 +136,14 @@ const _: () = {
     #[automatically_derived]
     impl<T: ::core::marker::Send + 'static> ::akt::__private::Protocol
     for __DeskProtocol<T> {
+        const NEEDS_ABORT_HOOK: ::core::primitive::bool = {
+            ::akt::__private::may_change_cache(
+                &<<DeskRef<
+                    T,
+                > as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::DURABILITY,
+                ::core::option::Option::Some(&["waiting"]),
+            )
+        };
         #[inline]
         fn is_immediate(&self) -> ::core::primitive::bool {
             match self {

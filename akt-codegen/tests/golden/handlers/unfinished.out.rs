@@ -58,6 +58,12 @@ const _: () = {
     }
     #[automatically_derived]
     impl ::akt::__private::Protocol for __AccountProtocol {
+        const NEEDS_ABORT_HOOK: ::core::primitive::bool = {
+            ::akt::__private::may_change_cache(
+                &<<AccountRef as ::akt::__private::DeclaredRef>::Actor as ::akt::__private::ActorSpec>::DURABILITY,
+                ::core::option::Option::Some(&["total"]),
+            )
+        };
         fn method(&self) -> &'static ::core::primitive::str {
             match self {
                 __AccountProtocol::__Signal(_) => "<signal>",
