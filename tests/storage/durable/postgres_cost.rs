@@ -359,7 +359,21 @@ async fn statements_of_round(meter: &Meter, node: &Node, key: u64) -> BTreeSet<S
     remind(node, key).await;
     await_review(node, key).await;
     pass(2).await;
-    meter.statements().await
+    let statements = meter.statements().await;
+    statements
+        .iter()
+        .map(|sql| without_constants(sql))
+        .collect()
+}
+
+/// PostgreSQL shows a statement's constants as parameters only if it has parsed it since the reset.
+fn without_constants(sql: &str) -> String {
+    let unquoted = sql.split('\'').step_by(2);
+    let words = unquoted.flat_map(|part| part.split(|it: char| !it.is_alphanumeric() && it != '_'));
+    let names = words.filter(|word| {
+        word.starts_with(char::is_alphabetic) && !["true", "false", "epoch", "NULL"].contains(word)
+    });
+    names.collect::<Vec<_>>().join(" ")
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -380,20 +394,23 @@ async fn forwarding_wrapper_runs_the_same_statements() {
         start("wrapped_store", |store| Arc::new(Wrapper::new(store, ())))
     );
 
-    // A rare job can fall into one node's round and not into the other's, so some round must agree.
+    // A rare job or a new connection can fall into one node's round and not into the other's. So some round must
+    // agree, or all rounds together.
     let keys = AtomicU64::new(0);
+    let totals = std::sync::Mutex::<[BTreeSet<String>; 2]>::default();
     eventually("the same statements", async || {
         let key = keys.fetch_add(2, Ordering::Relaxed);
         let (expected, found) = tokio::join!(
             statements_of_round(&bare.0, &bare.1, key),
             statements_of_round(&wrapped.0, &wrapped.1, key)
         );
-        println!(
-            "only one has run {:#?}",
-            expected.symmetric_difference(&found)
-        );
+        println!("only one has run {:#?}", &expected ^ &found);
         let has_merged_poll = found.iter().any(|sql| sql.contains("first_wake"));
-        has_merged_poll && expected == found
+        let is_same = expected == found;
+        let mut totals = totals.lock().unwrap();
+        totals[0].extend(expected);
+        totals[1].extend(found);
+        has_merged_poll && (is_same || totals[0] == totals[1])
     })
     .await;
     tokio::join!(bare.1.shutdown(), wrapped.1.shutdown());

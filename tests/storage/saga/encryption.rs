@@ -257,37 +257,38 @@ async fn erasure_deletes_everything_and_the_grain_starts_again() {
 
 #[tokio::test(start_paused = true)]
 async fn writes_in_flight_do_not_survive_erasure() {
-    let vault = Vault::default();
-    let node = vault.node().await;
-    // A second node would make each call check the store before it writes.
-    let eraser = vault
-        .under(1)
-        .wrap(Arc::new(vault.store.clone()))
-        .await
-        .unwrap();
-    note(&node, 1, "a").await;
-    note(&node, 2, "sender").await;
-    vault.store.inject(Fault::Stalled);
-    let own = node.grain::<Account>(1).note("b".into()).into_future();
-    let sent = node
-        .grain::<Account>(2)
-        .note_at(1, "c".into())
-        .into_future();
-    pass(1).await;
-    let heal = async {
-        pass(1).await;
-        vault.store.heal();
-    };
-    let first = account(1);
-    let (erased, ()) = tokio::join!(eraser.erase(&first), heal);
-    assert_eq!((erased, sent.await), (Ok(()), Ok(())));
-    assert_store_error(own.await, Superseded, "");
-    pass(60).await;
-    assert!(notes(&vault.node().await, 1).await.is_empty());
-    assert_eq!(
-        vault.store.due(&account(1), 1 << 60, 9).await,
-        Ok(Vec::new())
-    );
+    for is_send in [false, true] {
+        let vault = Vault::default();
+        let node = vault.node().await;
+        // A second node would make each call check the store before it writes.
+        let eraser = vault.under(1).wrap(Arc::new(vault.store.clone()));
+        let eraser = eraser.await.unwrap();
+        note(&node, 1, "a").await;
+        note(&node, 2, "sender").await;
+        vault.store.inject(Fault::Stalled);
+        let write = async {
+            if is_send {
+                let sender = node.grain::<Account>(2);
+                sender.note_at(1, "c".into()).await.unwrap();
+            } else {
+                let own = node.grain::<Account>(1).note("b".into()).await;
+                assert_store_error(own, Superseded, "");
+            }
+        };
+        let erase = async {
+            pass(1).await;
+            eraser.erase(&account(1)).await.unwrap();
+        };
+        let heal = async {
+            pass(2).await;
+            vault.store.heal();
+        };
+        tokio::join!(write, erase, heal);
+        pass(60).await;
+        assert!(notes(&vault.node().await, 1).await.is_empty(), "{is_send}");
+        let due = vault.store.due(&account(1), 1 << 60, 9).await;
+        assert_eq!(due, Ok(Vec::new()));
+    }
 }
 
 #[tokio::test(start_paused = true)]
