@@ -148,6 +148,24 @@ fn cert_never_overwrites_and_protects_keys() {
     akt.expect("cert node one", 1, "not created together");
 }
 
+fn check_busiest_grain(akt: &Akt<'_>, node: &Node, runtime: &Runtime) {
+    // It keeps up with its caller, so its mailbox is empty.
+    let busy = node.grain::<Seat>("busy".into());
+    let caller = runtime.spawn(async move {
+        let mut pace = tokio::time::interval(Duration::from_millis(10));
+        while busy.book().await.is_ok() {
+            pace.tick().await;
+        }
+    });
+    // The first result can be that of the earlier scan.
+    let is_named = (0..600).any(|_| {
+        let top: Value = serde_json::from_str(&akt.eventually("top --json", 0, "")).unwrap();
+        top["grains"]["rows"][0]["path"] == "/grain/Seat/busy"
+    });
+    caller.abort();
+    assert!(is_named);
+}
+
 #[test]
 fn inspects_drains_and_recovers_a_cluster() {
     let dir = tempfile::tempdir().unwrap();
@@ -192,21 +210,7 @@ fn inspects_drains_and_recovers_a_cluster() {
     assert_eq!(members["rows"].as_array().unwrap().len(), 4);
     akt.eventually("grains", 0, " 1\n");
     akt.eventually("top", 0, "book");
-    // It keeps up with its caller, so its mailbox is empty.
-    let busy = node.grain::<Seat>("busy".into());
-    let caller = runtime.spawn(async move {
-        let mut pace = tokio::time::interval(Duration::from_millis(10));
-        while busy.book().await.is_ok() {
-            pace.tick().await;
-        }
-    });
-    // The first result can be that of the earlier scan.
-    let is_named = (0..600).any(|_| {
-        let top: Value = serde_json::from_str(&akt.eventually("top --json", 0, "")).unwrap();
-        top["grains"]["rows"][0]["path"] == "/grain/Seat/busy"
-    });
-    caller.abort();
-    assert!(is_named);
+    check_busiest_grain(&akt, &node, &runtime);
     let printed = akt.eventually(
         &format!("explain Seat {key}"),
         0,

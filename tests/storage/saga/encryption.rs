@@ -261,8 +261,8 @@ async fn writes_in_flight_do_not_survive_erasure() {
         let vault = Vault::default();
         let node = vault.node().await;
         // A second node would make each call check the store before it writes.
-        let eraser = vault.under(1).wrap(Arc::new(vault.store.clone()));
-        let eraser = eraser.await.unwrap();
+        let store = Arc::new(vault.store.clone());
+        let eraser = vault.under(1).wrap(store).await.unwrap();
         note(&node, 1, "a").await;
         note(&node, 2, "sender").await;
         vault.store.inject(Fault::Stalled);

@@ -92,20 +92,16 @@ impl Table {
         if let Some(sort) =
             sort.filter(|sort| self.columns.iter().all(|column| column.key != *sort))
         {
-            return Err(ApiError::invalid(format!(
-                "{} has no column {sort:?}",
-                self.name
-            )));
+            let problem = format!("{} has no column {sort:?}", self.name);
+            return Err(ApiError::invalid(problem));
         }
         let mut rows = Vec::new();
         let mut notes = Vec::new();
         let mut missing = Vec::new();
         match (&self.scope, &paging.node) {
             (Scope::Cluster, Some(_)) => {
-                return Err(ApiError::invalid(format!(
-                    "{} cannot be filtered by node",
-                    self.name
-                )));
+                let problem = format!("{} cannot be filtered by node", self.name);
+                return Err(ApiError::invalid(problem));
             }
             (Scope::Cluster, None) => {
                 let part = self.read(state, &order, usize::MAX).await?;

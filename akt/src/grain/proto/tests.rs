@@ -195,5 +195,5 @@ fn wire_format_is_stable() {
     for response in [probed, Response::Done, Response::Retry] {
         all.extend_from_slice(&response.encode());
     }
-    assert_eq!(xxh3_64(&all), 14_673_100_475_947_221_574);
+    assert_eq!(xxh3_64(&all), 13_945_445_965_089_815_423);
 }

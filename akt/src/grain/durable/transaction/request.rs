@@ -145,11 +145,7 @@ impl<T, E> Transaction<T, E> {
         let (Some(begin), Some(coordinator)) = (encoded.begin(), encoded.coordinator()) else {
             return encoded.read_empty();
         };
-        let log = if key.is_none() {
-            current::ask_log()
-        } else {
-            None
-        };
+        let log = key.is_none().then(current::ask_log).flatten();
         let logged = log.map(|log| LoggedAsk::new(log, "transaction", Effect::UnlessRefused));
         let mut logged = logged.map(WatchedAsk::OfHandler).or(attempt);
         logged.iter_mut().for_each(WatchedAsk::begin);
