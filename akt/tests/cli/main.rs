@@ -172,14 +172,9 @@ fn inspects_drains_and_recovers_a_cluster() {
     let dir = dir.path();
     let url = String::new();
     let mut akt = Akt { dir, url };
-    for words in [
-        "cert ca",
-        "cert node a",
-        "cert node b",
-        "cert node c",
-        "cert node d",
-    ] {
-        akt.expect(words, 0, "wrote");
+    akt.expect("cert ca", 0, "wrote");
+    for name in ["a", "b", "c", "d"] {
+        akt.expect(&format!("cert node {name}"), 0, "wrote");
     }
     let (node, runtime) = start(dir, "a", None).unwrap();
     let others = ["b", "c", "d"].map(|name| start(dir, name, Some(&node)).unwrap());
