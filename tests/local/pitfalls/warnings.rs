@@ -110,20 +110,15 @@ async fn discarded_tell_is_reported() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn timer_of_a_passivated_grain_is_reported_once_for_each_kind() {
+async fn grain_is_not_passivated_before_its_timer_fires() {
     let warnings = Warnings::capture();
     let node = shop().await;
-    node.grain::<Order>(0).expire_in(0).await.unwrap();
-    tokio::time::sleep(5 * MINUTE).await;
-    assert!(!warnings.take().contains(LOST_TIMER));
-
-    for key in 0..2 {
-        node.grain::<Order>(key).expire_in(30).await.unwrap();
+    node.grain::<Order>(0).expire_in(30).await.unwrap();
+    for active in [1, 0] {
+        tokio::time::sleep(20 * MINUTE).await;
+        assert_eq!(node.grains().count(), active);
     }
-    tokio::time::sleep(5 * MINUTE).await;
-    let logged = warnings.take();
-    assert_eq!(logged.matches(LOST_TIMER).count(), 1, "{logged}");
-    assert!(logged.contains("expiry"), "{logged}");
+    assert!(!warnings.take().contains(LOST_TIMER));
 }
 
 #[actor]
