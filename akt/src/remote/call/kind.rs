@@ -228,7 +228,7 @@ pub(in crate::remote) mod tests {
             let for_handler = decode(&mut whole.clone(), MethodId::of("read"), Encoding::Named);
             assert_eq!(for_handler.is_ok(), kind.names_handler(), "{kind:?}");
         }
-        for tag in [0, ERASE_DROPPED + 1] {
+        for tag in [0, END_KEEP_ALIVE + 1] {
             assert_eq!(read(vec![tag].into()), Err(MalformedKind::Tag(tag)));
         }
         for length in [0, DURABLE_NAME_BYTES + 1] {
