@@ -101,8 +101,10 @@ impl Handoff for SlotHandoff {
 
     fn stopped_with(&mut self, state: &mut dyn Any) {
         let entry = &self.entry;
-        let is_moving = self.has_started && entry.is_moving() && !entry.is_stale();
-        let Some(host) = entry.host.upgrade().filter(|_| is_moving) else {
+        if !self.has_started || !entry.is_moving() || entry.is_stale() {
+            return;
+        }
+        let Some(host) = entry.host.upgrade() else {
             return;
         };
         if let Some(migration) = host.kind.as_ref().and_then(|kind| kind.migration.as_ref()) {

@@ -194,9 +194,9 @@ impl Kind<'_> {
                     self.host.residents.check(key, Check::Adopted);
                 }
             }
-            match page.last().filter(|_| page.len() >= STORE_PAGE) {
-                Some(last) => *after = last.id(),
-                None => return Ok(()),
+            match page.last() {
+                Some(last) if page.len() >= STORE_PAGE => *after = last.id(),
+                _ => return Ok(()),
             }
         }
     }
@@ -288,8 +288,10 @@ impl Kind<'_> {
         let cluster = &self.service.coordinator().cluster;
         let system = cluster.system();
         // A grain that stops with its node listens again after a restart.
-        let is_staying = !cluster.is_leaving() && !system.is_shutting_down();
-        let Some(types) = self.host.stored_types().filter(|_| is_staying) else {
+        if cluster.is_leaving() || system.is_shutting_down() {
+            return;
+        }
+        let Some(types) = self.host.stored_types() else {
             return;
         };
         let entity = StoredKind::new(system, types).entity(key.clone());

@@ -115,12 +115,12 @@ impl Env {
 
     /// Must precede the raising of a grain's epoch, which is what makes another node's state stale.
     pub(super) async fn until_free_to_take(&self) -> Result<(), StoreError> {
-        match self.actor.base().owner().filter(|_| !self.is_strict()) {
-            Some(owner) => {
+        match self.actor.base().owner() {
+            Some(owner) if !self.is_strict() => {
                 let sharing = &self.journal.sharing;
                 sharing.until_free_to_take(|| owner.must_delay_load()).await
             }
-            None => Ok(()),
+            _ => Ok(()),
         }
     }
 
