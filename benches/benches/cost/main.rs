@@ -23,6 +23,7 @@
 )]
 
 mod distributed;
+mod guarantees;
 mod local;
 
 use std::collections::BTreeMap;
@@ -73,7 +74,12 @@ macro_rules! workloads {
 use workloads;
 
 fn all_workloads() -> impl Iterator<Item = &'static Workload> {
-    local::WORKLOADS.iter().chain(distributed::WORKLOADS)
+    let all = [
+        local::WORKLOADS,
+        distributed::WORKLOADS,
+        guarantees::WORKLOADS,
+    ];
+    all.into_iter().flatten()
 }
 
 /// Programs run about fifty times slower under valgrind.
