@@ -1,6 +1,7 @@
 //! Reminders and durable sends whose handler stashes them or defers its reply.
 
-use akt_tests::support::Warnings;
+use akt::persistence::WaitingCall;
+use futures_util::TryStreamExt;
 
 use crate::durable::fixtures::*;
 
@@ -41,6 +42,41 @@ impl Shop {
     #[handler]
     pub fn wait(&mut self, reply: Reply<()>) {
         self.waiting.push(reply);
+    }
+
+    /// Has an effect, and replies after a minute. It refuses item 0.
+    #[handler]
+    pub fn ship(&mut self, item: u64) -> impl Future<Output = Result<(), String>> + Send + 'static {
+        self.sold.push(item);
+        async move {
+            pass(60).await;
+            if item == 0 {
+                return Err("sold out".to_owned());
+            }
+            Ok(())
+        }
+    }
+
+    #[handler]
+    pub fn ship_from(&mut self, from: ShopRef, item: u64, ctx: &mut Ctx<Self>) {
+        ctx.send_durable_or(from.ship(item), |me| me.note_refusal(item));
+    }
+
+    #[handler]
+    pub fn ship_later(&mut self, item: u64, ctx: &mut Ctx<Self>) {
+        ctx.reminder("ship").once(secs(1), |me| me.ship(item));
+    }
+
+    #[handler]
+    pub fn stash_private(&mut self, item: u64, ctx: &mut Ctx<Self>) {
+        self.sold.push(item);
+        let this = ctx.this();
+        ctx.stash(this.sell(item + 1)).unwrap();
+    }
+
+    #[handler]
+    fn sell(&mut self, item: u64) {
+        self.sold.push(item);
     }
 
     #[handler]
@@ -111,7 +147,6 @@ async fn stashed_sends_survive_their_activation() {
 
 #[tokio::test(start_paused = true)]
 async fn stashed_sends_do_not_hide_later_ones() {
-    let logs = Warnings::capture();
     let (node, shop) = start_shop(&MemoryStore::new()).await;
     send(&node, &shop, |shop, ctx| {
         (1..600).for_each(|item| ctx.send_durable_ignoring_refusal(shop.order(item)));
@@ -121,8 +156,6 @@ async fn stashed_sends_do_not_hide_later_ones() {
     assert_eq!(shop.read().await.unwrap().0, Vec::from_iter(1..600));
     pass(30).await;
     assert_eq!(shop.read().await.unwrap().0.len(), 599);
-    let logs = logs.take();
-    assert!(!logs.contains("continues in memory"), "{logs}");
 }
 
 #[tokio::test(start_paused = true)]
@@ -157,16 +190,68 @@ async fn error_of_a_stashed_send_reaches_its_sender_once() {
     assert_eq!(buyer.read().await.unwrap().1, [0]);
 }
 
+async fn waiting_calls(node: &Node) -> Vec<WaitingCall> {
+    let stored = node.stored::<Shop>().entity(&"shop".to_owned()).unwrap();
+    stored.calls().try_collect().await.unwrap()
+}
+
 #[tokio::test(start_paused = true)]
-async fn deferred_reply_to_a_send_warns_once() {
-    let logs = Warnings::capture();
+async fn deferred_reply_ends_its_stored_call() {
+    for item in [0, 1] {
+        let (node, shop) = start_shop(&MemoryStore::new()).await;
+        let buyer = node.grain::<Shop>("buyer".into());
+        buyer.ship_from(shop.clone(), item).await.unwrap();
+        send(&node, &shop, |shop, ctx| ctx.send_durable(shop.wait())).await;
+        let waiting = waiting_calls(&node).await;
+        assert_eq!(waiting.len(), 2);
+        assert!(!waiting.iter().any(WaitingCall::is_failing));
+
+        shop.open().await.unwrap();
+        pass(90).await;
+        assert_eq!(waiting_calls(&node).await, []);
+        assert_eq!(shop.read().await.unwrap().0, [item]);
+        let refusals = buyer.read().await.unwrap().1.len();
+        assert_eq!(refusals, usize::from(item == 0));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn call_whose_deferred_reply_is_lost_waits_for_an_operator() {
+    for is_reminder in [false, true] {
+        let (node, shop) = start_shop(&MemoryStore::new()).await;
+        if is_reminder {
+            shop.ship_later(1).await.unwrap();
+        } else {
+            let buyer = node.grain::<Shop>("buyer".into());
+            buyer.ship_from(shop.clone(), 1).await.unwrap();
+        }
+        pass(20).await;
+        shop.crash().await.unwrap_err();
+        pass(400).await;
+        assert_eq!(shop.read().await.unwrap().0, [1]);
+        let waiting = waiting_calls(&node).await;
+        assert!(waiting.len() == 1 && waiting[0].is_failing(), "{waiting:?}");
+
+        let stored = node.stored::<Shop>().entity(&"shop".to_owned()).unwrap();
+        stored.retry_call(waiting[0].id).await.unwrap();
+        pass(90).await;
+        assert_eq!(shop.read().await.unwrap().0, [1, 1]);
+        assert_eq!(waiting_calls(&node).await, []);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stored_call_is_not_replaced_by_a_stash_in_memory() {
     let (node, shop) = start_shop(&MemoryStore::new()).await;
     send(&node, &shop, |shop, ctx| {
-        ctx.send_durable(shop.wait());
-        ctx.send_durable(shop.wait());
+        ctx.send_durable(shop.stash_private(1))
     })
     .await;
+    let waiting = waiting_calls(&node).await;
+    assert!(waiting.len() == 1 && waiting[0].is_failing(), "{waiting:?}");
+
+    // An ordinary call may stash the same message.
+    shop.stash_private(5).await.unwrap();
     shop.open().await.unwrap();
-    let logs = logs.take();
-    assert_eq!(logs.matches("continues in memory").count(), 1, "{logs}");
+    assert_eq!(shop.read().await.unwrap().0, [5, 6]);
 }

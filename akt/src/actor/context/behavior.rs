@@ -62,7 +62,8 @@ impl<A: Actor> Ctx<A> {
     ///
     /// A restart returns stashed messages to the mailbox. On termination they become dead letters,
     /// and asks fail with `Stopped`. But a call that the handler of a reminder or durable send stashes
-    /// is stored, and is delivered to the next activation.
+    /// is stored, and is delivered to the next activation. If it can be neither stored nor replied to, that
+    /// handler is rolled back.
     ///
     /// # Errors
     /// Returns the message if the stash is full. The default capacity is 1024.

@@ -179,8 +179,8 @@ pub(crate) enum Fact {
     Told(u64),
     /// A stored call waits for a behavior state, so later ones can overtake it.
     DeferredStoredCall,
-    /// The handler of a stored call stashes a message that cannot be serialized.
-    UnstoredStash,
+    /// The handler of a stored call stashes a tell of this method, which cannot be serialized.
+    UnstoredStash(&'static str),
     /// The actor no longer waits for admission, and gives up the permit if it has arrived.
     LeftQueue,
     /// The last queued call was refused, so any turn that the actor got for it is unused.

@@ -72,19 +72,25 @@ pub struct WaitingCall {
     /// Why this node cannot decode the call.
     pub error: Option<String>,
     pub(crate) summary: Option<TaskSummary>,
+    /// It was sent so recently that, unless it has failed, its deferred reply may still come.
+    is_recent: bool,
 }
 
 impl WaitingCall {
     /// Returns `true` if the call cannot be decoded, or failed when it was last delivered. A task also
-    /// counts if its node has crashed twice in a row.
+    /// counts if its node has crashed twice in a row, and so does a call that has waited five minutes for a
+    /// deferred reply.
     #[must_use]
     pub fn is_failing(&self) -> bool {
-        // akt 0.1.1 postponed a send without counting the failure.
-        let is_postponed_send = self.reminder.is_none() && self.due.is_some();
+        // akt 0.1.1 postponed a send without counting the failure, and a call that waits for its reply has none.
+        let is_postponed_send = self.reminder.is_none() && self.due.is_some() && !self.is_recent;
         let is_suspect = self.summary.as_ref().is_some_and(|task| task.is_suspect);
         self.failures > 0 || is_suspect || self.error.is_some() || is_postponed_send
     }
 }
+
+/// How long a stored call waits for its deferred reply before it counts as failing.
+const DEFERRED_REPLY_TIME: Duration = Duration::from_mins(5);
 
 fn time(millis: u64) -> SystemTime {
     UNIX_EPOCH + Duration::from_millis(millis)
@@ -105,6 +111,7 @@ impl StoredKind {
             failures: 0,
             error: None,
             summary: None,
+            is_recent: false,
         };
         waiting.error = self.describe_call(record, &mut waiting).err();
         waiting
@@ -114,6 +121,8 @@ impl StoredKind {
         let call = StoredCall::decode(&record.data)?;
         waiting.sent = call.sent.map(time);
         waiting.failures = call.failures;
+        let age = call.sent.map(|sent| self.now().saturating_sub(sent));
+        waiting.is_recent = age.is_some_and(|age| Duration::from_millis(age) < DEFERRED_REPLY_TIME);
         if call.method == task::METHOD {
             let task = StoredTask::from_call(&call)?;
             waiting.task = Some(task.to_string());

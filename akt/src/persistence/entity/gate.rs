@@ -9,7 +9,7 @@ use futures_util::future::BoxFuture;
 use super::admission::{decide_turn, request_turn};
 use super::calls::failures::not_handled;
 use super::calls::is_known;
-use super::calls::stored::{stash_stored, warn_of_unstored_work};
+use super::calls::stored::{park_if_unanswered, refuse_stash, stash_stored};
 use super::driver::in_system;
 use super::driver::load::recover;
 use super::driver::lookup::start_lookup;
@@ -158,7 +158,11 @@ impl Gate for Entity {
     }
 
     fn commit(&self, fields: &mut dyn StoredState, access: Access) -> Result<(), StoreError> {
-        let draft = self.core().close_step(access, self.options);
+        let mut core = self.core();
+        park_if_unanswered(self, &mut core);
+        let draft = core.close_step(access, self.options);
+        drop(core);
+
         let encoded = draft.and_then(|draft| match draft {
             Some(draft) => self.codec().encode(fields, draft),
             None => {
@@ -216,11 +220,7 @@ impl OutputGate for Entity {
             Fact::DeferredStoredCall => self.core().note_deferred(),
             Fact::LeftQueue => self.core().waits().turn.abandon(),
             Fact::RefusedLastCall => self.core().waits().turn.end(),
-            Fact::UnstoredStash => {
-                if let Some(call) = self.stored_call() {
-                    warn_of_unstored_work(self, call.method);
-                }
-            }
+            Fact::UnstoredStash(method) => refuse_stash(self, method),
             #[cfg(feature = "cluster")]
             Fact::ChangingView => {
                 if self.system.is_first_warning("changing view", &self.id.kind) {

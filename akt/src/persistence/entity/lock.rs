@@ -3,10 +3,11 @@
 //! The state is expanded when it is locked, and [compacted](IdleCore) when the driver ends. The
 //! [`Effects`](super::proto::Effects) of an input are carried out when the lock is released, so no caller can forget one.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use parking_lot::MutexGuard;
 use tokio::sync::oneshot;
 
@@ -14,7 +15,7 @@ use super::admission::Turn;
 use super::driver::shared_commit::Offers;
 use super::proto::{Core, IdleCore};
 use super::{Entity, driver};
-use crate::actor::step::Recovered;
+use crate::actor::step::{Recovered, StepNumber};
 
 pub(super) enum Form {
     Idle(IdleCore),
@@ -36,6 +37,8 @@ pub(super) struct Waits {
     pub(super) recovered: Option<Box<Recovered>>,
     pub(super) turn: Turn,
     pub(super) offers: Offers,
+    /// The names of the records that wait for deferred replies, by the step that has handled their call.
+    pub(super) deferred: BTreeMap<StepNumber, Bytes>,
     /// For each part that has a successor, oldest first. A commit is sent, and any other outcome drops it.
     pub(super) next_parts: VecDeque<oneshot::Sender<()>>,
     /// Dropped when nothing is being written anymore.
@@ -127,6 +130,7 @@ impl<'a> Locked<'a> {
             if is_loaded
                 && waits.turn.is_idle()
                 && waits.offers.is_empty()
+                && waits.deferred.is_empty()
                 && let Some(idle) = IdleCore::of(core)
             {
                 *form = Form::Idle(idle);

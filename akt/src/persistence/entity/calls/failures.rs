@@ -8,6 +8,7 @@
 //! | claims a value of an incomplete index | is undone | the same |
 //! | returns an internal or retryable error | is discarded | the same |
 //! | returns one after an ask that is not safe to repeat | is discarded | waits for an operator, or skips this tick |
+//! | defers its reply, which is then lost or a fault | is committed | waits for an operator |
 
 use std::fmt::Display;
 use std::sync::Arc;
@@ -277,6 +278,9 @@ impl ErrorSink {
         for record in records {
             core.put_with_reply(&step, record);
         }
+        if let Some(name) = tracker.take_parked(&mut core) {
+            core.delete_with_reply(&step, name);
+        }
         let reporter = Arc::downgrade(entity);
         let claim = step.claim;
         // After a rollback, the call is delivered again.
@@ -342,6 +346,9 @@ impl ReplySink for ErrorSink {
             || (reuses_saga_id && self.call.callback.is_some())
         {
             return self.fail(fault.to_string(), None);
+        }
+        if self.tracker.abandon(&fault) {
+            return;
         }
         if is_unsafe_to_repeat || reuses_saga_id {
             return self.keep(|record| delayed(entity, record, &fault, |_| PARKED_CALL_DELAY));

@@ -1,22 +1,27 @@
 //! Opens reminders and durable sends, and follows their replies.
 //!
-//! Work that a handler leaves to a deferred reply cannot be stored, so it is reported.
+//! Work that a handler leaves to a deferred reply cannot be stored, so its call stays in the store until that reply.
 
 use std::sync::Weak;
 use std::time::Duration;
+
+use bytes::Bytes;
 
 use super::CallStep;
 use super::failures::{ErrorSink, postponed};
 use super::tasks::{check_task, result_exhausted};
 use crate::actor::call::kind::{CallKind, DueToken};
+use crate::actor::meter::Measure;
 use crate::actor::remoting::transport::OnDone;
 use crate::actor::reply::Handover;
 use crate::actor::step::StepNumber;
 use crate::actor::{AskFault, InboundCall, ReplySink, StoreErrorKind};
 use crate::base::limits::STORE_PAGE;
+use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
+use crate::persistence::entity::lock::Locked;
 use crate::persistence::entity::proto::{CLOCK_SKEW_MILLIS, Changes, ReplyUse, next_tick};
 use crate::persistence::records::format;
 use crate::persistence::records::stored_call::{
@@ -109,7 +114,12 @@ fn open_due(
     let step = tracker.step.number;
     let sink: Box<dyn ReplySink> = match call.reply_to.clone() {
         ReplyTo::Requester(to) => Box::new(Responder { tracker, to }),
-        _ => Box::new(ErrorSink::new(tracker, record, &call)),
+        _ => {
+            if let Some(due) = entity.core().due_call(step) {
+                due.is_unanswered = true;
+            }
+            Box::new(ErrorSink::new(tracker, record, &call))
+        }
     };
     let inbound = InboundCall::plain(call.method, call.body.clone()).with_sink(Some(sink));
     if decode(inbound) {
@@ -161,7 +171,10 @@ pub(crate) fn stash_stored(entity: &Entity, call: InboundCall) -> InboundCall {
     }
     let stashed = entity.core().stash(&entity.context(), &call);
     let Some(due) = stashed else {
-        warn_of_unstored_work(entity, call.method);
+        // A reply either keeps the stored call parked, or tells its own caller if the stash is lost.
+        if call.sink.is_none() {
+            refuse_stash(entity, &entity.method_name(call.method));
+        }
         return call;
     };
     // This runs user destructors and the sink, so the state must be unlocked.
@@ -175,17 +188,22 @@ fn set_reply_use(entity: &Entity, step: StepNumber, reply: ReplyUse) {
     }
 }
 
-/// Warns once for each handler.
-pub(crate) fn warn_of_unstored_work(entity: &Entity, method: MethodId) {
-    let method = entity.method_name(method);
-    let handler = format!("{}::{method}", entity.id.kind);
-    if entity.system.is_first_warning("unstored work", &handler) {
-        tracing::warn!(
-            entity = ?entity.path(),
-            method,
-            "a reminder or durable send counts as handled, but its work continues in memory, \
-             where a crash would lose it; keep the work in a stored field"
-        );
+/// Fails the running step, which would replace its stored call with a message that is only in memory.
+pub(crate) fn refuse_stash(entity: &Entity, method: &str) {
+    let error = format::rejected(format!(
+        "the handler of a reminder or durable send has stashed a call of `{method}` that cannot be stored; make \
+         that handler `pub` and not `local`, and its arguments smaller than 256 KiB"
+    ));
+    entity.core().accept::<()>(Err(error));
+}
+
+/// Precedes the end of a step, and keeps its stored call if the reply is still to come.
+pub(in crate::persistence::entity) fn park_if_unanswered(entity: &Entity, core: &mut Locked<'_>) {
+    if core.has_unanswered_call()
+        && let Some(name) = core.park_call(&entity.context())
+    {
+        let step = core.current();
+        core.waits().deferred.insert(step, name);
     }
 }
 
@@ -205,12 +223,52 @@ impl ReplyTracker {
     fn has_outlived_step(&self) -> bool {
         self.step.entity.core().current() > self.step.number
     }
+
+    /// Notes that the reply has come, and returns the name of the call's record if that was parked.
+    pub(super) fn take_parked(&self, core: &mut Locked<'_>) -> Option<Bytes> {
+        if let Some(call) = core.due_call(self.step.number) {
+            call.is_unanswered = false;
+        }
+        core.waits().deferred.remove(&self.step.number)
+    }
+
+    /// Leaves a parked call to an operator, since `fault` takes the place of its reply. Returns `false` if the
+    /// call is not parked.
+    pub(super) fn abandon(&self, fault: &AskFault) -> bool {
+        let entity = &self.step.entity;
+        let parked = self.take_parked(&mut entity.core());
+        if parked.is_none() {
+            return false;
+        }
+        // A step that is not committed has parked nothing.
+        if self.step.claim.check().is_err() || !entity.core().is_released(self.step.number) {
+            return true;
+        }
+        if let Some(line) = entity.line_for_failure("lost deferred reply") {
+            tracing::error!(
+                entity = ?entity.path(),
+                method = entity.method_name(self.method),
+                reason = %Sanitized(fault),
+                omitted = line.omitted,
+                "the deferred reply to a reminder or durable send has failed, so the call waits for an operator; \
+                 akt retries only work that the handler itself awaits"
+            );
+        }
+        entity
+            .system
+            .count(Measure::CALL_POSTPONED, entity.actor.type_name(), 1);
+        true
+    }
 }
 
+/// A sink that wants only errors is dropped in place of an `Ok`.
 impl Drop for ReplyTracker {
     fn drop(&mut self) {
-        if self.has_outlived_step() {
-            warn_of_unstored_work(&self.step.entity, self.method);
+        let entity = &self.step.entity;
+        let parked = self.take_parked(&mut entity.core());
+        if let Some(name) = parked {
+            let step = self.step.replying();
+            entity.core().delete_with_reply(&step, name);
         }
     }
 }

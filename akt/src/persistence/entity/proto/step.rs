@@ -369,6 +369,19 @@ impl Core {
         }
     }
 
+    /// Deletes a record in the commit to which [`put_with_reply`](Self::put_with_reply) adds one.
+    pub(crate) fn delete_with_reply(&mut self, call: &ReplyStep, name: Bytes) {
+        if call.claim.check().is_err() {
+            return;
+        }
+        if call.number == self.current() || call.is_sent_in_step {
+            self.step.changes.delete(name);
+        } else {
+            self.pipeline.pending.delete(name);
+            self.drive();
+        }
+    }
+
     /// Returns the running step as it is so far. Its baseline has only the encoded fields.
     pub(crate) fn draft(&self, access: Access) -> Draft {
         let step = &self.step;

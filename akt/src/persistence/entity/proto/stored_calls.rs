@@ -5,6 +5,11 @@
 //!
 //! A call that the handler stashes stays in the store, and the stash holds only its placeholder. So it
 //! is handled exactly once, like a call that waits for a behavior state.
+//!
+//! A call whose reply outlives its step is parked in that step's commit, and the reply deletes it. It is never
+//! delivered again by itself, because the handler's changes are committed.
+
+use bytes::Bytes;
 
 use super::numbers::Epoch;
 use super::step::StepOrigin;
@@ -12,14 +17,14 @@ use super::{Context, Core, Phase};
 use crate::actor::call::kind::DueToken;
 use crate::actor::step::StepNumber;
 use crate::actor::{InboundCall, StoreError};
-use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES};
+use crate::base::limits::{DURABLE_PENDING_BYTES, DURABLE_RECORD_BYTES, PARKED_CALL_DELAY};
 use crate::persistence::FailedCall;
 use crate::persistence::jobs::expiry;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::records::stored_call::{
     CallFailure, Callback, ReplyTo, Requester, Response, StoredCall,
 };
-use crate::persistence::store::{EntityId, Record};
+use crate::persistence::store::{EntityId, Record, millis};
 use crate::wire::stable_id;
 
 /// The stored call that a step handles.
@@ -29,6 +34,8 @@ pub(crate) struct DueCall {
     /// Why no handler took it.
     pub(crate) refusal: Option<String>,
     pub(crate) reply: ReplyUse,
+    /// Its reply is neither sent nor dropped, and no requester would miss it.
+    pub(crate) is_unanswered: bool,
     /// It is a reminder that its own handler has set again.
     is_set_again: bool,
 }
@@ -70,6 +77,7 @@ impl Core {
                 record: record.clone(),
                 refusal: None,
                 reply: ReplyUse::Held,
+                is_unanswered: false,
                 is_set_again: false,
             }));
         }
@@ -105,6 +113,26 @@ impl Core {
             StepOrigin::Stored(call) if step == self.steps.current() => Some(call),
             _ => None,
         }
+    }
+
+    /// Returns `true` if the running step has a stored call that would end without an outcome.
+    pub(crate) fn has_unanswered_call(&self) -> bool {
+        matches!(&self.step.origin, StepOrigin::Stored(call) if call.is_unanswered)
+    }
+
+    /// Makes the running step store a copy of its call that only an operator can deliver, and returns its name.
+    pub(crate) fn park_call(&mut self, cx: &Context<'_>) -> Option<Bytes> {
+        let original = StoredCall::decode(&self.stored_call()?.data).ok()?;
+        let mut copy = StoredCall::new(original.method, original.body);
+        copy.reply_to = original.reply_to;
+        copy.cause = original.cause;
+
+        let record = self.send_record(cx, cx.id.clone(), copy);
+        let mut record = self.accept(record)?;
+        record.due = Some(cx.now + millis(PARKED_CALL_DELAY));
+        let name = record.name.clone();
+        self.step.changes.put(record);
+        Some(name)
     }
 
     pub(crate) fn claimant(&self) -> Claimant {

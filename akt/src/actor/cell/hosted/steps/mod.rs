@@ -89,7 +89,10 @@ impl<A> Ctx<A> {
         };
         let mut loopback = Loopback::named(crate::wire::Purpose::Storage);
         if let Err(unsent) = message.encode(&mut loopback) {
-            gate.note(Fact::UnstoredStash);
+            // A reply either keeps the stored call parked, or tells its own caller if the stash is lost.
+            if !unsent.message.is_ask() {
+                gate.note(Fact::UnstoredStash(unsent.message.method()));
+            }
             return unsent.message;
         }
         let mut slot = None::<P>;
