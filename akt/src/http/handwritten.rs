@@ -21,9 +21,11 @@ use hyper::body::{Frame, SizeHint};
 use super::capacity::{self, SMALL_BYTES, Upload};
 use super::extract::Admitted;
 use super::overload::Client;
-use super::problem::{Class, Problem};
+use super::problem::{Class, PROBLEM_JSON, Problem};
 use super::route::{FINGERPRINT, Service};
 use super::{Api, measures, request};
+use crate::actor::call::ask_log::{AskLog, HandlerAsks};
+use crate::actor::call::request_keys::RequestScope;
 use crate::actor::{CallInfo, Caller, MessageContext};
 use crate::base::panic::discard;
 use crate::base::time;
@@ -44,7 +46,8 @@ impl Api {
     /// A task that the route spawns has no privileges, unless you wrap its future in [`Caller::scope`].
     ///
     /// If the request has an `Idempotency-Key`, the route's transactions and its calls that can change a durable grain
-    /// get keys that are derived from it, unless they have their own. So a repeated request has one effect.
+    /// get keys that are derived from it, unless they have their own. So a repeated request has one effect. A route that
+    /// fails with 503 after a call that may have taken effect responds with 504 `outcome-unknown` instead.
     ///
     /// The whole body is read before the handler runs, within the [`body_limit`](Self::body_limit). A handler
     /// that exceeds the [`timeout`](Self::timeout) is dropped with 504, and one that panics gets 500. A 400 with
@@ -172,9 +175,14 @@ impl Guard {
         let body = body.await.ok_or(Class::SLOW_BODY)??;
 
         // The context has no deadline, because the tells of the route and of its handlers would inherit it.
-        let context = request::message_context(&parts.headers, caller.clone());
-        let keys = request::route_keys(&parts, &body, &caller)?;
-        let context = context.with_request_keys(keys.map(Arc::new));
+        let mut context = request::message_context(&parts.headers, caller.clone());
+        let mut calls = None;
+        if !parts.method.is_safe() {
+            let keys = request::route_keys(&parts, &body, &caller)?.map(Arc::new);
+            let log = Arc::new(AskLog::of_route());
+            calls = Some(HandlerAsks::begin(Arc::clone(&log)));
+            context = context.with_request(RequestScope::Route { log, keys });
+        }
         // The route consumes the request before it is known whether the response is an event stream.
         let authenticated =
             matches!(self.audience, Audience::Authorized).then(|| (parts.clone(), caller.clone()));
@@ -195,6 +203,9 @@ impl Guard {
             })?;
 
         let mut response = convert_rejection(response).await;
+        if calls.is_some_and(|calls| calls.effective().is_some()) {
+            response = withdraw_no_effect(response);
+        }
         if capacity::is_event_stream(&response) {
             response = response.map(|body| self.limit_events(body, authenticated));
         }
@@ -250,6 +261,21 @@ impl Guard {
         let key = parameters.iter().filter(|(name, _)| *name == "key").last();
         Ok(key.map(|(_, value)| value.to_owned()).unwrap_or_default())
     }
+}
+
+/// A problem describes only the call that has failed. This replaces one that promises too much for a request of which
+/// another call may have taken effect.
+fn withdraw_no_effect(response: Response) -> Response {
+    let content_type = response.headers().get(CONTENT_TYPE);
+    let is_problem = content_type.is_some_and(|value| value == PROBLEM_JSON);
+    if !is_problem || response.status() != StatusCode::SERVICE_UNAVAILABLE {
+        return response;
+    }
+    let (mut parts, _) = response.into_parts();
+    let unknown = Problem::from(Class::OUTCOME_UNKNOWN).into_response();
+    parts.status = unknown.status();
+    parts.headers.remove(CONTENT_LENGTH);
+    Response::from_parts(parts, unknown.into_body())
 }
 
 /// Turns axum's refusal of a verb, a path parameter or a query into a problem.

@@ -166,15 +166,12 @@ pub(super) fn body_hash(body: Json<'_>) -> String {
     hex::encode(digest)
 }
 
-/// Returns the keys for the calls of a hand-written route, if its request has a key and can have an effect.
+/// Returns the keys for the calls of a hand-written route, if its request has a key.
 pub(super) fn route_keys(
     parts: &axum::http::request::Parts,
     body: &[u8],
     caller: &Caller,
 ) -> Result<Option<RequestKeys>, Problem> {
-    if parts.method.is_safe() {
-        return Ok(None);
-    }
     let Some(mut key) = idempotency_key(&parts.headers, KeyUse::Stored, caller)? else {
         return Ok(None);
     };

@@ -37,30 +37,62 @@ pub(crate) fn serialize<P: WireProtocol>(
     Ok(P::from_inbound(Box::new(call)))
 }
 
-/// Gives a call to the durable grain `target` a key, if a hand-written route makes it for a request that has one.
-#[cfg(feature = "http")]
+/// Gives a call to the durable grain `target` a key, if it is made for a request to a hand-written route that has one.
+/// It refuses a call that needs a key and cannot have one.
+#[cfg(feature = "remote")]
 #[inline]
 pub(crate) fn with_request_key<P: WireProtocol>(
     message: P,
     target: &dyn crate::actor::RefTarget<P>,
 ) -> Result<P, Unsent<P>> {
+    use crate::actor::call::ask_log::{Effect, Fate, LoggedAsk};
+    use crate::actor::call::request_keys::RequestScope;
     use crate::actor::refs::address::Address;
 
-    let Some(keys) = crate::actor::call::message_context::request_keys() else {
+    let Some(request) = crate::actor::call::message_context::request_scope() else {
         return Ok(message);
     };
-    let needs_key = !message.is_idempotent() && !message.only_reads();
-    let can_have_key =
-        !message.is_special() && !message.is_local_only() && !message.replies_with_stream();
-    let (true, Some(Address::Grain { kind, key })) = (needs_key && can_have_key, target.address())
-    else {
+    if message.is_special() || message.only_reads() {
+        return Ok(message);
+    }
+    // An ask logs itself, with its outcome.
+    if let RequestScope::Route { log, .. } = &*request
+        && !message.is_ask()
+    {
+        LoggedAsk::new(Arc::clone(log), message.method(), Effect::Always).end(Fate::Handled);
+    }
+
+    let needs_key = request.attempt().is_some() && !message.is_idempotent();
+    let (true, Some(Address::Grain { kind, key })) = (needs_key, target.address()) else {
         return Ok(message);
     };
+    if message.is_local_only() || message.replies_with_stream() {
+        let fault = cannot_have_key(message.method());
+        return Err(Unsent { fault, message });
+    }
 
     let callee = (Some((kind, key)), message.method());
     let home = target.home().and_then(|home| home.downcast().ok());
-    serialize(message, home, |call| match call.sink {
-        Some(_) => keys.for_ask(callee, call.body.clone()),
-        None => keys.for_tell(callee, &call.body),
-    })
+    match &*request {
+        RequestScope::Route { keys: None, .. } => Ok(message),
+        RequestScope::Route {
+            keys: Some(keys), ..
+        } => serialize(message, home, |call| match call.sink {
+            Some(_) => keys.for_ask(callee, call.body.clone()),
+            None => keys.for_tell(callee, &call.body),
+        }),
+        RequestScope::Relayed(attempt) => serialize(message, home, |_| attempt.relayed_key()),
+    }
+}
+
+#[cfg(feature = "remote")]
+#[cold]
+fn cannot_have_key(method: &str) -> SendFault {
+    use crate::actor::{StoreError, StoreErrorKind};
+
+    let detail = format!(
+        "`{method}` is `local` or returns a stream, so it cannot use the HTTP request's idempotency key, and a retry \
+         would repeat it; mark it `idempotent`, or make its change in another handler"
+    );
+    SendFault::Store(StoreError::new(StoreErrorKind::Rejected, detail))
 }

@@ -1,6 +1,6 @@
 //! Reminders and durable sends whose handler stashes them or defers its reply.
 
-use akt::persistence::WaitingCall;
+use akt::persistence::data::WaitingCall;
 use futures_util::TryStreamExt;
 
 use crate::durable::fixtures::*;

@@ -8,17 +8,46 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
+use super::message_context::request_scope;
+use super::request_keys::RequestScope;
+use crate::actor::cell::current;
 use crate::actor::error::AskError;
 
 /// The number of a call in its log, and its method.
 type Entry = (u64, &'static str);
 
-/// The calls of an actor, for as long as one of its handlers may fail.
+/// The calls of an actor, for as long as one of its handlers may fail, or those of a hand-written HTTP route.
 #[derive(Default)]
 pub(crate) struct AskLog(Mutex<Calls>);
 
+impl AskLog {
+    #[cfg(feature = "http")]
+    pub(crate) fn of_route() -> Self {
+        Self(Mutex::new(Calls {
+            is_of_route: true,
+            ..Calls::default()
+        }))
+    }
+
+    /// Returns the log of the running handler or route.
+    #[inline]
+    pub(crate) fn current() -> Option<Arc<Self>> {
+        current::ask_log().or_else(|| match &*request_scope()? {
+            RequestScope::Route { log, .. } => Some(Arc::clone(log)),
+            RequestScope::Relayed(_) => None,
+        })
+    }
+
+    /// A route's response can say that the request had no effect, so its log also has the calls that are
+    /// safe to repeat.
+    pub(crate) fn is_of_route(&self) -> bool {
+        self.0.lock().is_of_route
+    }
+}
+
 #[derive(Default)]
 struct Calls {
+    is_of_route: bool,
     count: u64,
     /// The asks that have no outcome yet.
     open: BTreeMap<u64, &'static str>,
@@ -91,26 +120,44 @@ impl Fate {
 
 /// An ask whose outcome decides how it may be repeated.
 pub(crate) enum WatchedAsk {
-    OfHandler(LoggedAsk),
+    Logged(LoggedAsk),
+    /// It has got a key from the request of a route.
     #[cfg(feature = "http")]
-    OfRoute(super::request_keys::Attempt),
+    Numbered(Option<LoggedAsk>, super::request_keys::Attempt),
 }
 
 impl WatchedAsk {
+    /// Adds the key that the running route has just given to this ask, if it has done so.
+    #[cfg(feature = "http")]
+    pub(crate) fn with_request_key(watched: Option<Self>) -> Option<Self> {
+        match (watched, super::request_keys::take_attempt()) {
+            (watched, None) => watched,
+            (Some(Self::Logged(logged)), Some(attempt)) => {
+                Some(Self::Numbered(Some(logged), attempt))
+            }
+            (_, Some(attempt)) => Some(Self::Numbered(None, attempt)),
+        }
+    }
+
     /// Must precede the sending.
     pub(crate) fn begin(&mut self) {
         match self {
-            Self::OfHandler(logged) => logged.begin(),
+            Self::Logged(logged) => logged.begin(),
             #[cfg(feature = "http")]
-            Self::OfRoute(_) => {}
+            Self::Numbered(logged, _) => logged.iter_mut().for_each(LoggedAsk::begin),
         }
     }
 
     pub(crate) fn end(self, fate: Fate) {
         match self {
-            Self::OfHandler(logged) => logged.end(fate),
+            Self::Logged(logged) => logged.end(fate),
             #[cfg(feature = "http")]
-            Self::OfRoute(attempt) => attempt.end(fate),
+            Self::Numbered(logged, attempt) => {
+                if let Some(logged) = logged {
+                    logged.end(fate);
+                }
+                attempt.end(fate);
+            }
         }
     }
 }

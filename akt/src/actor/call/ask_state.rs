@@ -103,7 +103,7 @@ impl AskState {
         }
         if cfg!(any(feature = "cluster", feature = "persistence"))
             && inside
-            && let Some(log) = current::ask_log()
+            && let Some(log) = AskLog::current()
         {
             self.log(log, target, &message);
         }
@@ -128,11 +128,12 @@ impl AskState {
         }
     }
 
-    /// Notes the ask in the running handler's log, unless it is safe to repeat whatever its outcome.
+    /// Notes the ask in the log of the running handler or route, unless it is safe to repeat whatever its outcome.
     #[cold]
     fn log<P: Protocol>(&mut self, log: Arc<AskLog>, target: &ActorRef<P>, message: &P) {
         let reads = message.only_reads();
-        if message.is_idempotent() || target.has_key() || (reads && message.is_immediate()) {
+        let is_repeatable = message.is_idempotent() || target.has_key();
+        if (is_repeatable && !log.is_of_route()) || (reads && message.is_immediate()) {
             return;
         }
         // The asks of a plain actor in this process can be watched. Those of any other callee must be assumed.
@@ -158,7 +159,7 @@ impl AskState {
         if !is_gated() {
             logged.begin();
         }
-        self.keep_logged(WatchedAsk::OfHandler(logged));
+        self.keep_logged(WatchedAsk::Logged(logged));
     }
 
     /// Takes the ask's entry in a log for the duration of a poll, which may send the ask.
@@ -253,8 +254,11 @@ impl AskState {
     #[cold]
     fn inherit_context(&mut self) {
         #[cfg(feature = "http")]
-        if let Some(attempt) = super::request_keys::take_attempt() {
-            self.keep_logged(WatchedAsk::OfRoute(attempt));
+        {
+            let logged = self.extras.as_mut().and_then(|it| it.logged.take());
+            if let Some(logged) = WatchedAsk::with_request_key(logged) {
+                self.keep_logged(logged);
+            }
         }
         if let Some(deadline) = MessageContext::current().and_then(|context| context.deadline()) {
             self.ends_after(deadline.saturating_duration_since(time::now()));

@@ -15,6 +15,7 @@ use std::time::Duration;
 use crate::actor::call::caller::Caller;
 use crate::actor::call::caller_scope::{NotACall, NotSentYet};
 use crate::actor::call::origin::Origin;
+use crate::actor::call::request_keys::{RequestAttempt, RequestKeys, RequestScope};
 use crate::actor::call::requester::Requester;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::trace;
@@ -52,9 +53,8 @@ pub struct MessageContext {
     expiry: Option<Instant>,
     /// The origin of this message, if it is set. It does not propagate.
     origin: Option<Origin>,
-    /// Applies to the calls of an HTTP route itself, and not to those of their handlers.
-    #[cfg(feature = "http")]
-    request_keys: Option<Arc<super::request_keys::RequestKeys>>,
+    /// The HTTP request for which a hand-written route runs. It propagates only [to handlers](Self::for_handler).
+    request: Option<Arc<RequestScope>>,
 }
 
 impl Default for MessageContext {
@@ -320,13 +320,39 @@ impl MessageContext {
         Self::from_inner(self.inner)
     }
 
+    /// Returns the context in which the handler of this message runs.
+    pub(crate) fn for_handler(self) -> Self {
+        let attempt = self.request_attempt().cloned();
+        let mut context = self.handed_on();
+        context.request = attempt.map(|attempt| Arc::new(RequestScope::Relayed(attempt)));
+        context
+    }
+
+    pub(crate) fn request_attempt(&self) -> Option<&RequestAttempt> {
+        self.request.as_ref()?.attempt()
+    }
+
+    #[cfg(feature = "remote")]
+    pub(crate) fn with_request(self, request: RequestScope) -> Self {
+        Self {
+            request: Some(Arc::new(request)),
+            ..self
+        }
+    }
+
+    /// Removes the request from the context of a running handler, and from the copy that this thread has entered.
+    pub(crate) fn leave_request(&mut self) {
+        if self.request.take().is_some() {
+            let _ = CONTEXT.try_with(|current| current.borrow_mut().as_mut()?.request.take());
+        }
+    }
+
     fn from_inner(inner: Arc<Inner>) -> Self {
         Self {
             inner,
             expiry: None,
             origin: None,
-            #[cfg(feature = "http")]
-            request_keys: None,
+            request: None,
         }
     }
 
@@ -369,6 +395,7 @@ impl MessageContext {
     pub(crate) fn is_only_caller(&self) -> bool {
         let inner = &self.inner;
         (self.origin.is_some() || inner.is_delivery)
+            && self.request_attempt().is_none()
             && !inner.is_of_tick
             && inner.deadline.is_none()
             && inner.trace.is_none()
@@ -446,9 +473,9 @@ impl MessageContext {
         if self.origin.is_none() {
             self.origin = named_origin();
         }
-        #[cfg(feature = "http")]
-        if self.request_keys.is_none() {
-            self.request_keys = request_keys();
+        // The producer of a reliable delivery sends the messages of all requests, and repeats them by its own rules.
+        if self.request.is_none() && !self.inner.is_delivery {
+            self.request = request_scope();
         }
         let _entered = Scope::enter(Some(self));
         run()
@@ -464,27 +491,21 @@ pub(crate) fn named_origin() -> Option<Origin> {
     named.ok().flatten()
 }
 
-/// Returns the keys of the HTTP request whose route runs on this thread.
-#[cfg(feature = "http")]
+/// Returns the HTTP request for which this thread makes its calls.
 #[inline]
-pub(crate) fn request_keys() -> Option<Arc<super::request_keys::RequestKeys>> {
+pub(crate) fn request_scope() -> Option<Arc<RequestScope>> {
     if FLAGS.get() & HAS_CONTEXT == 0 {
         return None;
     }
-    let keys = CONTEXT.try_with(|current| current.borrow().as_ref()?.request_keys.clone());
-    keys.ok().flatten()
+    let request = CONTEXT.try_with(|current| current.borrow().as_ref()?.request.clone());
+    request.ok().flatten()
 }
 
-#[cfg(feature = "http")]
-impl MessageContext {
-    pub(crate) fn with_request_keys(
-        self,
-        request_keys: Option<Arc<super::request_keys::RequestKeys>>,
-    ) -> Self {
-        Self {
-            request_keys,
-            ..self
-        }
+/// Returns the keys of the HTTP request whose route runs on this thread.
+pub(crate) fn request_keys() -> Option<Arc<RequestKeys>> {
+    match &*request_scope()? {
+        RequestScope::Route { keys, .. } => keys.clone(),
+        RequestScope::Relayed(_) => None,
     }
 }
 

@@ -12,7 +12,7 @@ pub(crate) mod kind;
 pub(crate) mod message_context;
 pub(crate) mod origin;
 pub(crate) mod reading;
-#[cfg(feature = "http")]
+#[cfg_attr(not(feature = "http"), allow(dead_code))]
 pub(crate) mod request_keys;
 pub(crate) mod requester;
 pub(crate) mod time_budget;

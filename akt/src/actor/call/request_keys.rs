@@ -1,4 +1,7 @@
 //! Gives the calls of a hand-written HTTP route idempotency keys that are derived from that of its request.
+//!
+//! The route's own calls are numbered, and a repeat gets the stored reply. The calls that other actors make for it
+//! have no order that a retry would keep, so their keys only let a grain refuse a second attempt at the request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -6,16 +9,96 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use super::ask_log::Fate;
+use super::ask_log::{AskLog, Fate};
 use super::kind::CallKey;
+use crate::base::rng::Rng;
 use crate::wire::KindId;
+
+/// Precedes the number of a route's own call in its key. Stores hold these keys, so no suffix may change.
+const NUMBERED: &str = "/call/";
+const RELAYED: &str = "/relayed";
+const DIVERGED: &str = "/diverged";
+
+/// No key that akt derives from a header is longer.
+const REQUEST_KEY_BYTES: usize = 64;
+
+/// What the calls in a context have to do with a request to a hand-written route.
+pub(crate) enum RequestScope {
+    /// The route itself makes them. It has `keys` if the request has one.
+    Route {
+        log: Arc<AskLog>,
+        keys: Option<Arc<RequestKeys>>,
+    },
+    /// A handler makes them, whose own call had no key, and so is repeated with the request.
+    Relayed(RequestAttempt),
+}
+
+impl RequestScope {
+    pub(crate) fn attempt(&self) -> Option<&RequestAttempt> {
+        match self {
+            Self::Route { keys, .. } => Some(&keys.as_ref()?.attempt),
+            Self::Relayed(attempt) => Some(attempt),
+        }
+    }
+}
+
+/// One arrival of a request that has a key.
+#[derive(Clone)]
+#[cfg_attr(feature = "remote", derive(serde::Serialize, serde::Deserialize))]
+pub(crate) struct RequestAttempt {
+    key: String,
+    /// A random number.
+    id: u64,
+}
+
+impl RequestAttempt {
+    /// A peer can send any text.
+    pub(crate) fn is_valid(&self) -> bool {
+        self.key.len() <= REQUEST_KEY_BYTES
+    }
+
+    /// Returns the key that all relayed calls of this attempt share.
+    pub(crate) fn relayed_key(&self) -> CallKey {
+        CallKey {
+            text: format!("{}{RELAYED}", self.key).into(),
+            alias: None,
+            request_hash: Some(self.id.to_string()),
+        }
+    }
+}
+
+/// The place of a call in a request to a hand-written route, which its key tells.
+pub(crate) enum RouteCall {
+    /// The route's own call of a handler of a grain. `diverged` is the key under which the grain notes that a
+    /// retry has made such a call with other arguments.
+    Numbered { is_first: bool, diverged: Bytes },
+    /// Another actor makes it for the route. [`CallKey::request_hash`] identifies the attempt.
+    Relayed,
+}
+
+impl RouteCall {
+    pub(crate) fn of(key: &CallKey) -> Option<Self> {
+        // A key that the application has chosen has no hash.
+        key.request_hash.as_ref()?;
+        let text = str::from_utf8(&key.text).ok()?;
+        if text.ends_with(RELAYED) {
+            return Some(Self::Relayed);
+        }
+        let (request, number) = text.rsplit_once(NUMBERED)?;
+        Some(Self::Numbered {
+            is_first: number == "1",
+            diverged: format!("{request}{DIVERGED}").into(),
+        })
+    }
+}
 
 /// A grain's kind and key, and a method's name. A transaction has no grain.
 type Callee = (Option<(KindId, Vec<u8>)>, &'static str);
 
 /// The keys of one request.
 pub(crate) struct RequestKeys {
-    key: CallKey,
+    attempt: RequestAttempt,
+    request_hash: Option<String>,
     calls: Mutex<BTreeMap<Callee, Calls>>,
     /// The ask that is being sent, until its caller [takes](take_attempt) it.
     latest: Mutex<Option<Numbered>>,
@@ -38,8 +121,13 @@ struct Calls {
 
 impl RequestKeys {
     pub(crate) fn new(key: CallKey) -> Self {
+        let text = key.alias.unwrap_or(key.text);
         Self {
-            key,
+            attempt: RequestAttempt {
+                key: String::from_utf8_lossy(&text).into_owned(),
+                id: Rng::fresh().next_u64(),
+            },
+            request_hash: key.request_hash,
             calls: Mutex::default(),
             latest: Mutex::default(),
         }
@@ -47,7 +135,7 @@ impl RequestKeys {
 
     #[cfg(feature = "saga")]
     pub(crate) fn request_hash(&self) -> Option<String> {
-        self.key.request_hash.clone()
+        self.request_hash.clone()
     }
 
     /// Returns the key of a transaction whose calls have the digest `calls`.
@@ -82,11 +170,10 @@ impl RequestKeys {
     }
 
     fn numbered(&self, number: u32) -> CallKey {
-        let text = self.key.alias.as_ref().unwrap_or(&self.key.text);
         CallKey {
-            text: Bytes::from([text, format!("/call/{number}").as_bytes()].concat()),
+            text: format!("{}{NUMBERED}{number}", self.attempt.key).into(),
             alias: None,
-            request_hash: self.key.request_hash.clone(),
+            request_hash: self.request_hash.clone(),
         }
     }
 }

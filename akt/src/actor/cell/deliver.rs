@@ -198,7 +198,7 @@ impl Turn<'_> {
         if context.as_ref().is_some_and(MessageContext::is_only_caller) {
             return None;
         }
-        Some(Scope::enter(context.map(MessageContext::handed_on)))
+        Some(Scope::enter(context.map(MessageContext::for_handler)))
     }
 
     /// Dead-letters a message whose deadline has passed.

@@ -168,11 +168,11 @@ impl ClientTarget {
 
 impl ClientTarget {
     #[cfg_attr(
-        not(feature = "http"),
+        not(feature = "persistence"),
         allow(clippy::unnecessary_wraps, clippy::unused_self)
     )]
     fn prepare<P: WireProtocol + Send>(&self, message: P) -> Result<P, Unsent<P>> {
-        #[cfg(feature = "http")]
+        #[cfg(feature = "persistence")]
         if self.is_durable {
             return crate::system::keyed_call::with_request_key(message, self);
         }

@@ -39,7 +39,7 @@ impl<G: Callee> GrainTarget<G> {
 
     /// Precedes each delivery. A tell is logged here, because a local actor's tells have no time for that.
     #[inline]
-    #[cfg_attr(not(feature = "http"), allow(clippy::unnecessary_wraps))]
+    #[cfg_attr(not(feature = "persistence"), allow(clippy::unnecessary_wraps))]
     fn prepare(&self, message: G::Messages) -> Result<G::Messages, Unsent<G::Messages>> {
         if message.is_local_only() {
             self.route.check_local_only(message.method());
@@ -51,7 +51,7 @@ impl<G: Callee> GrainTarget<G> {
         {
             LoggedAsk::new(log, message.method(), Effect::Always).end(Fate::Handled);
         }
-        #[cfg(feature = "http")]
+        #[cfg(feature = "persistence")]
         if G::IS_DURABLE {
             return crate::system::keyed_call::with_request_key(message, self);
         }

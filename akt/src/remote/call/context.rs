@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use crate::actor::call::caller::Credentials;
 use crate::actor::call::message_context::Sequence;
 use crate::actor::call::origin::Origin;
+use crate::actor::call::request_keys::{RequestAttempt, RequestScope};
 use crate::actor::call::requester::Client;
 use crate::actor::{InboundCall, MessageContext, SendFault};
 use crate::base::panic::contain;
@@ -122,12 +123,17 @@ pub(in crate::remote) struct Body {
     /// The ask is an attempt of a reliable delivery.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     is_delivery: bool,
+    /// The request to a hand-written route for which the call is made.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    request: Option<RequestAttempt>,
     headers: Headers,
 }
 
 impl Body {
     fn has_context(&self) -> bool {
-        self.deadline.or(self.expiry).is_some() || !self.headers.is_empty()
+        self.deadline.or(self.expiry).is_some()
+            || !self.headers.is_empty()
+            || self.request.is_some()
     }
 
     /// Gives a call from a peer with these permissions the caller that the peer has named. Returns `false` if the
@@ -178,6 +184,7 @@ impl Peer {
             caller: entrance.zip(origin.credentials().cloned()),
             client: context.requester().map(|it| it.arrival().client),
             is_delivery: context.is_delivery(),
+            request: context.request_attempt().cloned(),
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
@@ -210,6 +217,9 @@ impl Peer {
             }
             if let Some(left) = body.expiry {
                 context = context.expiring(time::later(time::now(), left));
+            }
+            if let Some(attempt) = body.request.clone().filter(RequestAttempt::is_valid) {
+                context = context.with_request(RequestScope::Relayed(attempt));
             }
             call.extras.get_or_insert_default().context = Some(context);
         }

@@ -70,8 +70,24 @@ impl<P> UntypedGrain<P> {
     }
 }
 
+#[cfg(feature = "persistence")]
+impl<P: WireProtocol> UntypedGrain<P> {
+    /// A kind that this node does not host may be durable. If it is not, its host ignores the key.
+    fn with_request_key(&self, message: P) -> Result<P, Unsent<P>> {
+        let needs_key = crate::actor::call::message_context::request_scope().is_some()
+            && (self.has_admission_control()
+                || (self.is_of_unknown_kind() && !message.replies_with_stream()));
+        if !needs_key {
+            return Ok(message);
+        }
+        crate::system::keyed_call::with_request_key(message, self)
+    }
+}
+
 impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
     fn deliver(&self, message: P) -> Result<(), Unsent<P>> {
+        #[cfg(feature = "persistence")]
+        let message = self.with_request_key(message)?;
         let core = self.node.upgrade();
         let Some((core, grains)) = core
             .as_ref()

@@ -63,9 +63,12 @@ impl Turn<'_> {
     #[inline]
     pub(in crate::actor::cell) fn intercept_call(
         &mut self,
-        call: Box<InboundCall>,
+        mut call: Box<InboundCall>,
         origin: Origin,
     ) -> Option<Box<InboundCall>> {
+        if !self.vtable().is_durable() {
+            call.drop_route_key();
+        }
         #[cfg(feature = "cluster")]
         if call.kind().is_subscription() {
             self.subscribe(*call, origin);

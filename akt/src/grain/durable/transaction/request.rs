@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 
 use super::plan::EncodedTransaction;
 use super::{Calls, TransactionError};
-use crate::actor::call::ask_log::{Effect, Fate, LoggedAsk, WatchedAsk};
+use crate::actor::call::ask_log::{AskLog, Effect, Fate, LoggedAsk, WatchedAsk};
 use crate::actor::call::caller_scope::{NotACall, NotSentUseScope, keep_caller};
 use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
@@ -133,10 +133,13 @@ impl<T, E> Transaction<T, E> {
             let keys = crate::actor::call::message_context::request_keys()?;
             Some(keys.for_transaction(encoded.identify()))
         });
+        let log = AskLog::current().filter(|log| key.is_none() || log.is_of_route());
+        let logged = log.map(|log| LoggedAsk::new(log, "transaction", Effect::UnlessRefused));
+        let mut logged = logged.map(WatchedAsk::Logged);
         #[cfg(feature = "http")]
-        let attempt = crate::actor::call::request_keys::take_attempt().map(WatchedAsk::OfRoute);
-        #[cfg(not(feature = "http"))]
-        let attempt = None;
+        {
+            logged = WatchedAsk::with_request_key(logged);
+        }
         if let Some(key) = &key {
             let checked = check_idempotency_key(key);
             checked.map_err(|error| TransactionError::InvalidKey(error.detail().clone()))?;
@@ -145,9 +148,6 @@ impl<T, E> Transaction<T, E> {
         let (Some(begin), Some(coordinator)) = (encoded.begin(), encoded.coordinator()) else {
             return encoded.read_empty();
         };
-        let log = key.is_none().then(current::ask_log).flatten();
-        let logged = log.map(|log| LoggedAsk::new(log, "transaction", Effect::UnlessRefused));
-        let mut logged = logged.map(WatchedAsk::OfHandler).or(attempt);
         logged.iter_mut().for_each(WatchedAsk::begin);
 
         let mut call = begin.call(key).with_origin(Origin::current());

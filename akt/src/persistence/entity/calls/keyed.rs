@@ -5,6 +5,8 @@ use std::convert::identity;
 use bytes::Bytes;
 
 use super::{CallStep, reply_with};
+use crate::actor::call::kind::CallKey;
+use crate::actor::call::request_keys::RouteCall;
 use crate::actor::meter::Measure;
 use crate::actor::step::output::{OpenReply, Output, Verdict};
 use crate::actor::step::ticket::uncertain;
@@ -12,18 +14,19 @@ use crate::actor::{AskFault, InboundCall, ReplySink, StoreError, StoreErrorKind}
 use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
 use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
-use crate::persistence::entity::proto::{Handled, Key, used_by_another_caller};
+use crate::persistence::entity::proto::{Handled, Key, diverged, used_by_another_caller};
+use crate::persistence::keys::http_key;
 use crate::persistence::keys::key_scope::KeyScope;
 use crate::persistence::records::digest::Digest;
 use crate::persistence::records::format::{SAGA_KEY_PREFIX, rejected};
 use crate::wire::{AlignedBuffer, EncodeError, Purpose};
 
-/// Runs `call` unless its key was handled. If there is a digest of the `request`, it is compared in place of
+/// Runs `call` unless its key was handled. If the `given` key has the hash of a request, that is compared in place of
 /// the arguments.
 pub(super) fn admit_keyed(
     entity: &Entity,
     key: Option<Key>,
-    request: Option<Digest>,
+    given: &CallKey,
     mut call: InboundCall,
     decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
@@ -32,13 +35,20 @@ pub(super) fn admit_keyed(
         decode(call);
         return;
     };
-    let cx = entity.context();
     let earlier = entity.core().admit_key(&key);
+    let place = RouteCall::of(given);
     let earlier = match earlier {
         Ok(earlier) => earlier,
+        Err(error) if place.is_some() => return refuse_for_route(entity, call, &error),
         Err(error) => return refuse_keyed(entity, call, error),
     };
-    let arguments = request.or_else(|| {
+    if let Some(place) = place {
+        let digest = http_key::route_digest(given, &place, || {
+            entity.methods.canonical(call.method, &call.body)
+        });
+        return admit_for_route(entity, key, earlier, (place, digest), call, decode);
+    }
+    let arguments = http_key::request_digest(given).or_else(|| {
         let canonical = entity.methods.canonical(call.method, &call.body)?;
         Some(Digest::new(key.handler.fingerprint, &canonical))
     });
@@ -50,14 +60,100 @@ pub(super) fn admit_keyed(
     {
         return refuse_keyed(entity, call, error);
     }
-    let sink = KeyedSink::new(entity, key.clone(), call.sink.take());
-    if let Some(earlier) = earlier {
-        return sink.repeat(earlier);
+    match earlier {
+        Some(earlier) => KeyedSink::new(entity, None, call.sink.take()).repeat(earlier),
+        None => run(entity, key, arguments, call, decode),
     }
+}
+
+/// Runs a call whose key is new.
+fn run(
+    entity: &Entity,
+    key: Key,
+    arguments: Option<Digest>,
+    mut call: InboundCall,
+    decode: &mut dyn FnMut(InboundCall) -> bool,
+) {
+    let cx = entity.context();
+    let sink = KeyedSink::new(entity, Some(key.clone()), call.sink.take());
     call.sink = Some(Box::new(sink));
     if decode(call) {
         entity.core().add_key(&cx, key, arguments, None);
     }
+}
+
+/// Admits a call whose key is derived from the request of a hand-written route.
+fn admit_for_route(
+    entity: &Entity,
+    key: Key,
+    earlier: Option<Handled>,
+    (place, digest): (RouteCall, Digest),
+    mut call: InboundCall,
+    decode: &mut dyn FnMut(InboundCall) -> bool,
+) {
+    let Some(earlier) = earlier else {
+        return run(entity, key, Some(digest), call, decode);
+    };
+    let first = earlier.record.arguments.as_ref();
+    let has_other_hash = first.is_some_and(|first| first.differs(&digest, || false));
+    let has_other_arguments = first.is_some_and(|first| first.differs(&digest, || true));
+
+    let error = match place {
+        RouteCall::Relayed if has_other_hash => relayed_again(key.handler.name),
+        // The key is that of an earlier call in the same attempt.
+        RouteCall::Relayed => {
+            call.sink = Some(Box::new(KeyedSink::new(entity, None, call.sink.take())));
+            decode(call);
+            return;
+        }
+        RouteCall::Numbered { .. } if has_other_hash => already_handled(key.handler.name),
+        RouteCall::Numbered {
+            is_first,
+            diverged: note,
+        } => {
+            if has_other_arguments {
+                let cx = entity.context();
+                entity.core().note_divergence(&cx, &key, note);
+            }
+            // A route that makes only one call may add a time or a new ID to its arguments.
+            if is_first || !has_other_arguments {
+                return KeyedSink::new(entity, None, call.sink.take()).repeat(earlier);
+            }
+            diverged(key.handler.name)
+        }
+    };
+    refuse_for_route(entity, call, &error);
+}
+
+/// The client gets only `key-reused`, so the log names the fix.
+fn refuse_for_route(entity: &Entity, call: InboundCall, error: &StoreError) {
+    if error.kind() == StoreErrorKind::KeyReused {
+        entity
+            .system
+            .count(Measure::KEY_REUSE, entity.actor.type_name(), 1);
+        if let Some(line) = entity.line_for_failure("repeated request") {
+            tracing::warn!(
+                entity = ?entity.path(),
+                error = %Sanitized(error),
+                omitted = line.omitted,
+                "refusing a call of a repeated HTTP request"
+            );
+        }
+    }
+    refuse_keyed(entity, call, entity.named(error));
+}
+
+fn already_handled(method: &str) -> StoreError {
+    let detail = format!("`{method}` has already handled this key");
+    StoreError::new(StoreErrorKind::KeyReused, detail)
+}
+
+fn relayed_again(method: &str) -> StoreError {
+    let detail = format!(
+        "an earlier attempt at the same HTTP request has already called `{method}` through another actor; call it from \
+         the route itself, give the call its own idempotency key, or mark the handler `idempotent`"
+    );
+    StoreError::new(StoreErrorKind::KeyReused, detail)
 }
 
 /// Replies to the call of a transaction and returns `true`, unless its key is new.
@@ -83,7 +179,7 @@ pub(crate) fn repeat_transaction(entity: &Entity, key: &Key, call: &mut InboundC
                 Some(grains) => caller.map(|caller| grains.unsealing(caller)),
                 None => caller,
             };
-            KeyedSink::new(entity, key.clone(), caller).repeat(earlier);
+            KeyedSink::new(entity, None, caller).repeat(earlier);
         }
         (Err(error), Some(caller)) => caller.fault(AskFault::Store(error)),
         (Err(_), None) => {}
@@ -107,8 +203,7 @@ fn key_reused(entity: &Entity, key: &Key) -> Result<(), StoreError> {
     // A saga repeats a call to learn its outcome, with the arguments that its current code computes.
     // After a refusal, it could not tell whether the call has taken effect.
     if !key.text.starts_with(SAGA_KEY_PREFIX.as_bytes()) {
-        let detail = format!("`{method}` has already handled this key");
-        return Err(entity.named(&StoreError::new(StoreErrorKind::KeyReused, detail)));
+        return Err(entity.named(&already_handled(method)));
     }
     tracing::warn!(
         entity = ?entity.path(),
@@ -121,13 +216,14 @@ fn key_reused(entity: &Entity, key: &Key) -> Result<(), StoreError> {
 
 struct KeyedSink {
     step: CallStep,
-    key: Key,
+    /// `None` if the step adds no key.
+    key: Option<Key>,
     caller: Option<Box<dyn ReplySink>>,
     _open: Option<OpenReply>,
 }
 
 impl KeyedSink {
-    fn new(entity: &Entity, key: Key, caller: Option<Box<dyn ReplySink>>) -> Self {
+    fn new(entity: &Entity, key: Option<Key>, caller: Option<Box<dyn ReplySink>>) -> Self {
         let owner = entity.actor.base().owner().filter(|_| caller.is_some());
         Self {
             step: CallStep::current(entity),
@@ -154,11 +250,10 @@ impl KeyedSink {
     }
 
     fn store(&self, reply: Option<&Bytes>) {
+        let Some(key) = &self.key else { return };
         let step = self.step.replying();
         let entity = &self.step.entity;
-        entity
-            .core()
-            .store_reply(&entity.id, &step, &self.key, reply);
+        entity.core().store_reply(&entity.id, &step, key, reply);
     }
 
     fn send(mut self, outcome: Result<Bytes, AskFault>, on_failure: fn(AskFault) -> AskFault) {
@@ -199,7 +294,9 @@ impl ReplySink for KeyedSink {
 
     fn fault(self: Box<Self>, fault: AskFault) {
         if self.step.is_undone_by(&fault) {
-            self.step.entity.core().release_key(&self.key);
+            if let Some(key) = &self.key {
+                self.step.entity.core().release_key(key);
+            }
             return self.send(Err(fault), identity);
         }
         self.store(None);

@@ -18,7 +18,6 @@ use crate::actor::call::origin::Origin;
 use crate::actor::step::StepNumber;
 use crate::actor::step::output::{ClaimOutcome, Output, Verdict};
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, Ticket};
-use crate::persistence::keys::http_key;
 use crate::persistence::keys::key_scope::KeyScope;
 use crate::persistence::records::stored_call::StoredCall;
 use crate::persistence::records::task::Report;
@@ -106,9 +105,9 @@ pub(super) fn open(
     let key = key_of(entity, &call);
     match call.kind() {
         CallKind::Keyed(given) => {
-            let request = http_key::request_digest(given);
+            let given = given.clone();
             let sink = call.sink.take();
-            admit_keyed(entity, key, request, call.for_handler(sink), decode);
+            admit_keyed(entity, key, &given, call.for_handler(sink), decode);
         }
         CallKind::Transaction(part) => {
             return admit_transaction(entity, part.plan.clone(), key, call, decode);

@@ -204,9 +204,12 @@ impl Keys {
         }
         self.pinned = None;
         self.pinned_alias = None;
-        let is_own =
-            matches!(self.known.get(&key.name), Some(Known::Handled(call)) if !call.is_stored);
-        if !is_own {
+        let is_kept = match self.known.get(&key.name) {
+            Some(Known::Handled(call)) => !call.is_stored || key.is_shared(),
+            Some(Known::Absent) => key.is_shared(),
+            _ => false,
+        };
+        if !is_kept {
             self.known.remove(&key.name);
         }
     }

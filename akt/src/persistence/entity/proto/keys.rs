@@ -11,6 +11,7 @@ use super::key_table::{Handled, Known};
 use super::step::ReplyStep;
 use super::{Context, Core};
 use crate::actor::call::kind::CallKind;
+use crate::actor::call::request_keys::RouteCall;
 use crate::actor::step::StepNumber;
 use crate::actor::step::methods::{Handler, MethodTable};
 use crate::actor::{InboundCall, StoreError, StoreErrorKind};
@@ -47,6 +48,8 @@ enum Role {
     Unscoped {
         may_get_reply: bool,
     },
+    /// The note that the calls of a route have [diverged](Core::note_divergence). Its record refuses the call.
+    Divergence,
 }
 
 impl Key {
@@ -81,6 +84,21 @@ impl Key {
         self
     }
 
+    /// Makes the call also look for the note that the calls of its route have diverged.
+    fn unless_diverged(self, note: Bytes) -> Self {
+        let note = Self::new(Arc::clone(&self.handler), note);
+        Self {
+            role: Role::Divergence,
+            alias: Some(Box::new(self)),
+            ..note
+        }
+    }
+
+    /// Returns `true` if the next calls are likely to look up the same name.
+    pub(super) fn is_shared(&self) -> bool {
+        matches!(self.role, Role::Divergence)
+    }
+
     pub(crate) fn spellings(&self) -> impl Iterator<Item = &Self> {
         std::iter::successors(Some(self), |key| key.alias.as_deref())
     }
@@ -94,6 +112,7 @@ impl Key {
     fn repeated(&self, earlier: &Handled) -> Result<Option<Handled>, StoreError> {
         match (self.role, earlier.record.owner) {
             (Role::Own(own), Some(owner)) if own != owner => Err(used_by_another_caller()),
+            (Role::Divergence, _) => Err(diverged(self.handler.name)),
             (Role::Own(_), _) => Ok(Some(earlier.clone())),
             (Role::Unscoped { .. }, Some(_)) => Ok(None),
             (Role::Unscoped { may_get_reply }, None) => {
@@ -138,6 +157,14 @@ pub(crate) fn used_by_another_caller() -> StoreError {
     )
 }
 
+pub(crate) fn diverged(method: &str) -> StoreError {
+    let detail = format!(
+        "a repeated HTTP request calls `{method}` of this grain several times, with other arguments or in another \
+         order than at first; derive both from the request alone, or give each call its own idempotency key"
+    );
+    StoreError::new(StoreErrorKind::KeyReused, detail)
+}
+
 impl Core {
     /// Leaves it to the store to know the keys that no step has yet to write. No write may be in flight.
     pub(super) fn forget_written_keys(&mut self) {
@@ -165,10 +192,29 @@ impl Core {
             }
             _ => return None,
         };
-        Some(match scope {
+        let key = match scope {
             Some(scope) => key.in_scope(scope),
             None => key,
-        })
+        };
+        if let CallKind::Keyed(given) = call.kind()
+            && let Some(RouteCall::Numbered {
+                is_first: false,
+                diverged,
+            }) = RouteCall::of(given)
+        {
+            return Some(key.unless_diverged(diverged));
+        }
+        Some(key)
+    }
+
+    /// Stores that a retry of a route has called the handler of `key` with other arguments. It may have added a
+    /// time, or have reordered its calls, so nothing tells which of its further calls have been handled.
+    pub(crate) fn note_divergence(&mut self, cx: &Context<'_>, key: &Key, note: Bytes) {
+        let note = Key::new(Arc::clone(&key.handler), note);
+        self.add_key(cx, note.clone(), None, None);
+        if let Some(call) = self.keys.handled_mut(&note) {
+            call.running = None;
+        }
     }
 
     /// Returns `true` if the next call's key is known. Otherwise, a lookup must [begin](Self::begin_lookup).

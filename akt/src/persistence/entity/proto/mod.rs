@@ -64,7 +64,7 @@ pub(crate) use self::changes::{Changes, write_size};
 pub(crate) use self::idle::IdleCore;
 use self::inbox::Inbox;
 pub(crate) use self::key_table::{Handled, Keys, Known};
-pub(crate) use self::keys::{Key, Lookup, used_by_another_caller};
+pub(crate) use self::keys::{Key, Lookup, diverged, used_by_another_caller};
 pub(crate) use self::numbers::{Epoch, EventNumber, Sequence};
 pub(crate) use self::outputs::Decided;
 use self::outputs::Outputs;

@@ -367,6 +367,7 @@ impl Turn<'_> {
         };
         let mut is_decoded = true;
         let mut saves_state = false;
+        let mut is_opened = false;
         if let Some(mut call) = message.take_inbound() {
             // The other grains of a transaction must see the same caller.
             if call.kind().is_transaction()
@@ -385,6 +386,7 @@ impl Turn<'_> {
                 is_decoded
             };
             if let Some(gate) = gate {
+                is_opened = true;
                 saves_state = gate.saves_state(&call);
                 gate.open(*call, &mut decode);
             } else {
@@ -399,6 +401,12 @@ impl Turn<'_> {
             return false;
         }
         let is_read_only = (durability.admit)(message, Some(&ticket));
+        // The handler runs once for its key, or its own state decides what it repeats.
+        if (is_opened || !is_read_only)
+            && let Some(context) = &mut self.extras().context
+        {
+            context.leave_request();
+        }
         if (durability.may_fail)(message) {
             ticket.gate.note(Fact::HandlerMayFail);
         }
