@@ -29,6 +29,7 @@ mod first_writes;
 pub mod fixtures;
 mod fresh_reads;
 mod gate;
+mod growth;
 mod handler_errors;
 mod hang_ups;
 mod identity;

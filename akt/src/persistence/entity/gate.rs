@@ -107,7 +107,7 @@ impl Gate for Entity {
     }
 
     fn look_up(&self, for_each_call: &mut dyn FnMut(Visit<'_>)) {
-        for_each_call(&|call| calls::want_key(self, call));
+        for_each_call(&|call| calls::add_to_lookup(self, call));
         start_lookup(self);
     }
 

@@ -42,11 +42,16 @@ pub(super) fn is_known(entity: &Entity, call: &InboundCall) -> bool {
     key_of(entity, call).is_none_or(|key| entity.core().pin_key(key))
 }
 
-/// Adds the key of `call` to the next lookup.
-pub(super) fn want_key(entity: &Entity, call: &InboundCall) {
-    if !call.is_late()
-        && let Some(key) = key_of(entity, call)
-    {
+/// Adds the key or the task of `call` to the next lookup.
+pub(super) fn add_to_lookup(entity: &Entity, call: &InboundCall) {
+    if call.is_late() {
+        return;
+    }
+    if *call.kind() == CallKind::TaskReport {
+        if let Some(name) = Report::record_name(&call.body) {
+            entity.core().want_task(name);
+        }
+    } else if let Some(key) = key_of(entity, call) {
         entity.core().want_key(key);
     }
 }

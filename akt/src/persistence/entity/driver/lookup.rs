@@ -1,28 +1,30 @@
-//! Reads what calls need before they are opened: the keys of many calls at once, or a task.
+//! Reads what calls need before they are opened: the keys and the tasks of many calls at once.
 
 use std::collections::HashMap;
 
 use bytes::Bytes;
 
 use super::load::corrupt;
-use crate::actor::step::StepNumber;
 use crate::actor::{AskFault, StoreError};
 use crate::dispatch::task;
 use crate::persistence::entity::Entity;
-use crate::persistence::entity::proto::{Handled, Key, Known, Lookup};
+use crate::persistence::entity::proto::{Handled, Key, Known, Lookup, TaskRead};
 use crate::persistence::keys::retired_key;
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::task::StoredTask;
-use crate::persistence::store::{EntityId, RecordId};
+use crate::persistence::store::{EntityId, Record, RecordId};
 
 pub(crate) fn start_lookup(entity: &Entity) {
     let lookup = entity.core().begin_lookup();
     let this = entity.to_arc();
     task::spawn_on(entity.system.runtime(), async move {
         let entity = &*this;
-        if let Some(name) = &lookup.task {
-            let read = Box::pin(read_task(entity, name, lookup.last_step)).await;
-            entity.core().task_read(read);
+        if !lookup.tasks.is_empty() {
+            let found = Box::pin(read_tasks(entity, &lookup)).await;
+            for name in &lookup.tasks {
+                let read = task_in(&found, name);
+                entity.core().task_read(name.clone(), read);
+            }
         }
         let found = read_keys(entity, &lookup).await;
         let judge = |key: &Key| {
@@ -42,21 +44,27 @@ pub(crate) fn start_lookup(entity: &Entity) {
     });
 }
 
-async fn read_task(
-    entity: &Entity,
-    name: &Bytes,
-    after: StepNumber,
-) -> Result<Option<StoredTask>, AskFault> {
-    entity.ticket(after).barrier().await?;
+/// Returns the records that exist, by name.
+async fn read_tasks(entity: &Entity, lookup: &Lookup) -> Result<HashMap<Bytes, Record>, AskFault> {
+    entity.ticket(lookup.last_step).barrier().await?;
     let _permit = entity.journal.admission.force(None);
-    let read = StoredTask::read(&entity.journal, &entity.id, name).await;
-    read.map_err(AskFault::Store)
+    let find = entity.journal.find_reminders(&entity.id, &lookup.tasks);
+    let found = find.await.map_err(AskFault::Store)?;
+    // The record of an erased entity is empty.
+    let found = found.into_iter().filter(|record| !record.data.is_empty());
+    Ok(found.map(|record| (record.name.clone(), record)).collect())
+}
+
+fn task_in(found: &Result<HashMap<Bytes, Record>, AskFault>, name: &Bytes) -> TaskRead {
+    let record = found.as_ref().map_err(AskFault::clone)?.get(name);
+    let task = record.map_or(Ok(None), StoredTask::from_record);
+    task.map_err(AskFault::Store)
 }
 
 /// Returns the data of the records that exist, by name. That of a retired key is under its own name.
 async fn read_keys(entity: &Entity, lookup: &Lookup) -> Result<HashMap<Bytes, Bytes>, StoreError> {
     let keys = &lookup.keys;
-    // The lookup is only for a task.
+    // The lookup is only for tasks.
     if keys.is_empty() {
         return Ok(HashMap::new());
     }

@@ -232,7 +232,7 @@ impl Core {
     pub(crate) fn begin_lookup(&mut self) -> Lookup {
         Lookup {
             keys: self.keys.begin_lookup(),
-            task: self.tasks.wanted.clone(),
+            tasks: self.tasks.wanted_names(),
             last_step: self.steps.last_ended(),
         }
     }
@@ -352,8 +352,8 @@ impl Core {
 /// What must be read from the store before the next call can be opened.
 pub(crate) struct Lookup {
     pub(crate) keys: Vec<Key>,
-    /// The name of a task's record, which is current once `last_step` is committed.
-    pub(crate) task: Option<Bytes>,
+    /// The names of the records of tasks, which are current once `last_step` is committed.
+    pub(crate) tasks: Vec<Bytes>,
     pub(crate) last_step: StepNumber,
 }
 

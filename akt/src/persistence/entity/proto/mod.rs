@@ -77,7 +77,7 @@ pub(crate) use self::step::{Baseline, Beginning, Draft, Encoded, ReplyStep};
 use self::steps::Steps;
 pub(crate) use self::stored_calls::{Claimant, ReplyUse};
 use self::tasks::Tasks;
-pub(crate) use self::tasks::{Reported, result_record, task_record};
+pub(crate) use self::tasks::{Reported, TaskRead, result_record, task_record};
 use super::fields::undo::Undo;
 use crate::actor::step::{Status, StepNumber};
 use crate::actor::{AskFault, StoreError};

@@ -69,6 +69,7 @@ impl Core {
             }
             return None;
         };
+        self.tasks.forget_ahead(&record.name);
         self.step.changes.require_call(&record.name);
         self.step.changes.delete(record.name.clone());
         // The record is empty if the call was sent before this entity was erased.

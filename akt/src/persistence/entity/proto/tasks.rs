@@ -2,7 +2,8 @@
 //!
 //! A report counts only if the task's record names its attempt. An activation reads that record when
 //! the first report arrives. It waits for its own writes first, and handles no message meanwhile, so
-//! the store is current.
+//! the store is current. The same read serves the reports that wait behind that one, or else each claim
+//! would need a commit of its own.
 //!
 //! A handler that starts or cancels a task may be undone, so it only drops the copy in memory, and a task
 //! that it has claimed is known only after the commit. The step of a report cannot be undone without ending
@@ -34,10 +35,21 @@ pub(super) struct Tasks {
     /// The keys of the tasks that uncommitted steps have started and claimed.
     starting: BTreeMap<Bytes, String>,
     /// The task that the next report waits for.
-    pub(super) wanted: Option<Bytes>,
+    wanted: Option<Bytes>,
     /// That task, if it does not exist or could not be read. One report is then refused.
     missing: Option<Missing>,
+    /// The tasks of the reports behind it, which the last lookup has read too.
+    ahead: BTreeMap<Bytes, Ahead>,
 }
+
+enum Ahead {
+    Wanted,
+    /// It is `None` if the task does not exist.
+    Read(Option<Box<StoredTask>>),
+}
+
+/// The result of reading a task's record.
+pub(crate) type TaskRead = Result<Option<StoredTask>, AskFault>;
 
 struct Missing {
     name: Bytes,
@@ -51,6 +63,7 @@ impl Tasks {
             && self.starting.is_empty()
             && self.wanted.is_none()
             && self.missing.is_none()
+            && self.ahead.is_empty()
     }
 
     pub(super) fn forget(&mut self, name: &Bytes) {
@@ -58,6 +71,30 @@ impl Tasks {
         self.starting.remove(name);
         self.wanted.take_if(|wanted| *wanted == *name);
         self.missing.take_if(|missing| missing.name == *name);
+        self.ahead.remove(name);
+    }
+
+    /// Precedes the check of a task, which can change its record.
+    pub(super) fn forget_ahead(&mut self, name: &Bytes) {
+        self.ahead.remove(name);
+    }
+
+    /// Returns the names that a lookup must read. A lookup of keys alone reads none.
+    pub(super) fn wanted_names(&self) -> Vec<Bytes> {
+        let Some(wanted) = &self.wanted else {
+            return Vec::new();
+        };
+        let names = [wanted].into_iter().chain(self.ahead.keys());
+        names.cloned().collect()
+    }
+
+    /// Keeps the task of the next report.
+    fn keep(&mut self, name: Bytes, read: TaskRead) {
+        let is_gone = read.is_ok();
+        match read {
+            Ok(Some(task)) => drop(self.known.insert(name, task)),
+            _ => self.missing = Some(Missing { name, is_gone }),
+        }
     }
 
     fn missing(&self, name: &Bytes) -> Option<&Missing> {
@@ -156,23 +193,41 @@ impl Core {
     /// Returns `true` if the next report's task is known. Otherwise, a lookup must read it.
     pub(crate) fn pin_task(&mut self, name: Bytes) -> bool {
         let tasks = &mut self.tasks;
-        let is_known = tasks.known.contains_key(&name) || tasks.missing(&name).is_some();
-        if !is_known {
-            tasks.wanted = Some(name);
+        let ahead = tasks.ahead.remove(&name);
+        if tasks.known.contains_key(&name) || tasks.missing(&name).is_some() {
+            return true;
         }
-        is_known
+        if let Some(Ahead::Read(task)) = ahead {
+            tasks.keep(name, Ok(task.map(|task| *task)));
+            return true;
+        }
+        // The results of the last lookup are dropped, which bounds the memory for reports that were
+        // never handled.
+        tasks.ahead.clear();
+        tasks.wanted = Some(name);
+        false
     }
 
-    /// Takes the result of that read.
-    pub(crate) fn task_read(&mut self, read: Result<Option<StoredTask>, AskFault>) {
-        // A stop hook may have changed the task in the meantime.
-        let Some(name) = self.tasks.wanted.take() else {
-            return;
-        };
-        let is_gone = read.is_ok();
-        match read {
-            Ok(Some(task)) => drop(self.tasks.known.insert(name, task)),
-            _ => self.tasks.missing = Some(Missing { name, is_gone }),
+    /// Adds the task of a later report to that lookup.
+    pub(crate) fn want_task(&mut self, name: Bytes) {
+        let tasks = &mut self.tasks;
+        let joins_lookup = tasks.wanted.as_ref().is_some_and(|next| *next != name);
+        if joins_lookup && !tasks.known.contains_key(&name) {
+            tasks.ahead.insert(name, Ahead::Wanted);
+        }
+    }
+
+    /// Takes the result for one task of that lookup, unless a stop hook has changed the task in the meantime.
+    pub(crate) fn task_read(&mut self, name: Bytes, read: TaskRead) {
+        let tasks = &mut self.tasks;
+        if tasks.wanted.take_if(|wanted| *wanted == name).is_some() {
+            return tasks.keep(name, read);
+        }
+        // After an error, a later report gets a lookup of its own.
+        if tasks.ahead.remove(&name).is_some()
+            && let Ok(task) = read
+        {
+            tasks.ahead.insert(name, Ahead::Read(task.map(Box::new)));
         }
     }
 
