@@ -8,6 +8,7 @@
 
 mod cache;
 mod field;
+mod gaps;
 mod header;
 mod log;
 mod map;

@@ -8,6 +8,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::cache::Cache;
+use super::gaps::Gaps;
 use super::scan::{Entry, KeyRange};
 use crate::actor::StoreError;
 use crate::actor::step::StepNumber;
@@ -54,6 +55,8 @@ pub(super) struct Contents {
     /// The keys whose changes no step has taken yet.
     staged: BTreeSet<Bytes>,
     cache: Cache,
+    /// Lets reads skip the removals in `changes`. Each commit clears it, which bounds its size.
+    gaps: Gaps,
     /// Why a change could not be staged. It fails the step.
     pub(super) error: Option<StoreError>,
     /// The values that the running step has taken out of entries.
@@ -88,6 +91,7 @@ impl StepEntries {
     pub(crate) fn confirm(self) {
         let mut contents = self.collection.0.lock();
         contents.has_records = true;
+        contents.gaps = Gaps::default();
         for KeyState { key, .. } in &self.changes {
             if contents.changes.get(key).and_then(|change| change.step) == Some(self.step) {
                 contents.changes.remove(key);
@@ -105,11 +109,17 @@ struct Known {
     keys: Vec<KeyState>,
     /// Set if the store may have more entries.
     prefix: Option<Bytes>,
+    /// The read must pass over uncommitted removals.
+    has_removals: bool,
 }
 
 impl Contents {
     /// Records a change. The caller must update the length and the cache.
     pub(super) fn stage(&mut self, key: Bytes, value: Option<Bytes>) {
+        match value {
+            Some(_) => self.gaps.note_insertion(&key),
+            None => self.gaps.note_removal(&key),
+        }
         self.staged.insert(key.clone());
         self.changes.insert(
             key,
@@ -144,11 +154,16 @@ impl Contents {
 
     fn known(&self, range: &KeyRange) -> Known {
         if self.cache.entries() == self.len {
-            let keys = range.select(self.cache.values(), Option::clone);
-            return Known { keys, prefix: None };
+            return Known {
+                keys: range.select(self.cache.values(), Option::clone),
+                prefix: None,
+                has_removals: false,
+            };
         }
+        let keys = range.select(&self.changes, |change| change.value.clone());
         Known {
-            keys: range.select(&self.changes, |change| change.value.clone()),
+            has_removals: keys.iter().any(|it| it.value.is_none()),
+            keys,
             prefix: self.prefix.clone().filter(|_| self.has_records),
         }
     }
@@ -271,14 +286,19 @@ impl RawCollection {
     }
 
     /// Returns the entries in `range` without caching them.
-    async fn read(&self, range: KeyRange) -> Vec<Entry> {
+    async fn read(&self, mut range: KeyRange) -> Vec<Entry> {
+        range.skip_gaps(&self.0.lock().gaps);
         if range.is_empty() {
             return Vec::new();
         }
         // A change may be confirmed and forgotten after the store has read its page, so the changes
         // are copied first. None is added meanwhile, because the caller borrows the collection.
         let known = self.0.lock().known(&range);
-        or_cancel(range.read(known.keys, known.prefix).await).await
+        let entries = or_cancel(range.read(known.keys, known.prefix).await).await;
+        if known.has_removals {
+            range.add_gap(entries.first(), &mut self.0.lock().gaps);
+        }
+        entries
     }
 
     #[cfg(feature = "cluster")]

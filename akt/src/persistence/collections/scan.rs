@@ -5,6 +5,7 @@ use std::ops::Bound;
 
 use bytes::Bytes;
 
+use super::gaps::Gaps;
 use super::raw::{KEY_BYTES, KeyState, entry_size};
 use crate::actor::StoreError;
 use crate::persistence::entity::Entity;
@@ -30,8 +31,13 @@ pub(super) struct KeyRange {
 }
 
 /// Returns the lowest bound above `key`.
-fn after(key: &[u8]) -> Bytes {
+pub(super) fn after(key: &[u8]) -> Bytes {
     [key, &[0]].concat().into()
+}
+
+/// Returns a bound above every key that can be stored.
+fn above_all() -> Bytes {
+    Bytes::from_static(&[u8::MAX; KEY_BYTES + 1])
 }
 
 /// Removes the bytes that cannot affect a comparison with a stored key.
@@ -78,7 +84,28 @@ impl KeyRange {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.limit == 0 || self.end.as_ref().is_some_and(|end| *end <= self.start)
+        self.limit == 0 || *self.end.as_ref().unwrap_or(&above_all()) <= self.start
+    }
+
+    /// Leaves out the gaps at the two ends of the range.
+    pub(super) fn skip_gaps(&mut self, gaps: &Gaps) {
+        if let Some(end) = gaps.end_above(&self.start) {
+            self.start = end.clone();
+        }
+        if let Some(start) = gaps.start_below(self.end.as_ref().unwrap_or(&above_all())) {
+            self.end = Some(start.clone());
+        }
+    }
+
+    /// Notes that the range has no entry before `first`, which is the first one that it has returned.
+    pub(super) fn add_gap(&self, first: Option<&Entry>, gaps: &mut Gaps) {
+        let start = self.start.clone();
+        let end = self.end.clone().unwrap_or_else(above_all);
+        match first {
+            None => gaps.add(start, end),
+            Some(first) if self.is_reversed => gaps.add(after(&first.key), end),
+            Some(first) => gaps.add(start, first.key.clone()),
+        }
     }
 
     fn precedes(&self, one: &[u8], other: &[u8]) -> bool {
