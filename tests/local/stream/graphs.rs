@@ -1,5 +1,9 @@
 //! Junctions and substreams.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::Poll;
+
 use akt::stream::{ErrorKind, Source};
 use futures_util::{FutureExt, StreamExt};
 
@@ -37,6 +41,39 @@ fn a_busy_input_does_not_starve_a_merge() {
             assert_eq!(all(&kit, merged.take(70)).await, Vec::from_iter(0..70));
         }
     });
+}
+
+#[test]
+fn merge_does_not_poll_its_quiet_inputs_for_each_element() {
+    const QUIET: usize = 100;
+    check(async |kit| {
+        let polls = Arc::new(AtomicUsize::new(0));
+        let quiet = (0..QUIET).map(|_| {
+            let polls = Arc::clone(&polls);
+            let pending = futures_util::stream::poll_fn(move |_| {
+                polls.fetch_add(1, Ordering::Relaxed);
+                Poll::<Option<u64>>::Pending
+            });
+            Source::from_stream(pending).boxed()
+        });
+        let merged = Source::merge_all(quiet.chain([of(0..)])).take(10_000);
+        assert_eq!(all(&kit, merged).await, Vec::from_iter(0..10_000));
+        assert_eq!(polls.load(Ordering::Relaxed), QUIET);
+    });
+}
+
+#[test]
+fn woken_input_gets_its_turn_in_a_busy_merge() {
+    let (sender, mut receiver) = tokio::sync::mpsc::unbounded_channel();
+    let late = futures_util::stream::poll_fn(move |cx| receiver.poll_recv(cx));
+    let mut merged = Source::merge_all([of(0..), Source::from_stream(late).boxed(), of(10..)]);
+    let mut next = || merged.next().now_or_never().flatten().unwrap().unwrap();
+    assert_eq!([next(), next()], [0, 10]);
+    sender.send(100).unwrap();
+    assert_eq!(
+        [next(), next(), next(), next(), next()],
+        [1, 100, 11, 2, 12]
+    );
 }
 
 #[test]

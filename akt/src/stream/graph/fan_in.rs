@@ -1,6 +1,5 @@
 //! Junctions with several inputs and one output. They need no task or queue.
 
-use std::collections::VecDeque;
 use std::task::{Context, Poll, ready};
 
 use futures_util::StreamExt;
@@ -9,6 +8,7 @@ use tokio::task::coop;
 
 use crate::stream::engine::operator::Next;
 use crate::stream::error::{Error, ErrorKind};
+use crate::stream::graph::merge::Merge;
 use crate::stream::source::{Elements, Links, Source};
 
 impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
@@ -132,38 +132,10 @@ fn joined<'a, T: 'a, S: 'a>(sources: impl IntoIterator<Item = &'a Source<T, S>>)
     links.fold(Links::default(), Links::join)
 }
 
-fn weighted<T: Send + 'static>(mut inputs: VecDeque<(usize, Source<T>)>) -> Source<T> {
-    let mut emitted = 0;
-    junction(joined(inputs.iter().map(|(_, source)| source)), move |cx| {
-        for _ in 0..inputs.len() {
-            let Some((weight, source)) = inputs.front_mut() else {
-                break;
-            };
-            match source.poll_next_unpin(cx) {
-                Poll::Ready(Some(item)) => {
-                    emitted += 1;
-                    if emitted == *weight {
-                        emitted = 0;
-                        inputs.rotate_left(1);
-                    }
-                    return Poll::Ready(Some(item));
-                }
-                Poll::Ready(None) => drop(inputs.pop_front()),
-                Poll::Pending => inputs.rotate_left(1),
-            }
-            emitted = 0;
-            // Resume with the next input, so that one that uses up the budget cannot starve it.
-            if !coop::has_budget_remaining() {
-                cx.waker().wake_by_ref();
-                break;
-            }
-        }
-        if inputs.is_empty() {
-            Poll::Ready(None)
-        } else {
-            Poll::Pending
-        }
-    })
+fn weighted<T: Send + 'static>(inputs: Vec<(usize, Source<T>)>) -> Source<T> {
+    let links = joined(inputs.iter().map(|(_, source)| source));
+    let mut merge = Merge::new(inputs);
+    junction(links, move |cx| merge.poll(cx))
 }
 
 fn latest<T: Clone + Send + 'static>(inputs: Vec<Source<T>>) -> Source<Vec<T>> {

@@ -4,4 +4,5 @@
 mod fan_in;
 mod fan_out;
 mod groups;
+mod merge;
 mod substreams;
