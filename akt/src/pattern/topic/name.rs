@@ -3,6 +3,8 @@
 //! A name consists of dot-separated words, such as `orders.eu.placed`. In a pattern, `*` matches
 //! one word and a final `>` matches one or more.
 
+use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::Arc;
 
 use crate::base::limits::TOPIC_NAME_BYTES_MAX;
@@ -47,6 +49,20 @@ impl Pattern {
         &self.0
     }
 
+    /// Returns the topics that can match, which are those that start with the words before the first wildcard.
+    pub(super) fn candidates<'a, T>(
+        &'a self,
+        topics: &'a BTreeMap<Arc<str>, T>,
+    ) -> impl Iterator<Item = (&'a Arc<str>, &'a T)> {
+        let text = self.as_str();
+        let (prefix, end) = match text.split_once(['*', '>']) {
+            Some((prefix, _)) => (prefix, Bound::Unbounded),
+            None => (text, Bound::Included(text)),
+        };
+        let following = topics.range::<str, _>((Bound::Included(prefix), end));
+        following.take_while(move |(name, _)| name.starts_with(prefix))
+    }
+
     pub(super) fn matches(&self, name: &str) -> bool {
         let mut words = name.split('.');
         for part in self.0.split('.') {
@@ -63,6 +79,9 @@ impl Pattern {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+    use std::sync::Arc;
+
     use super::{Pattern, TOPIC_NAME_BYTES_MAX, is_name};
 
     #[test]
@@ -90,6 +109,31 @@ mod tests {
             "", ".>", "a>", ">.a", "a.>.b", "a*", "a.b*.c", "a..>", "*.", ">>", "a b", &long,
         ] {
             assert_eq!(Pattern::parse(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn pattern_visits_only_the_topics_under_its_first_words() {
+        let rooms = (0..100).map(|id| format!("room.{id}.posts"));
+        let others = ["room", "room-a.1", "room.1", "rooms.1", "user.1"].map(String::from);
+        let names = rooms.chain(others);
+        let topics: BTreeMap<Arc<str>, ()> = names.map(|name| (name.into(), ())).collect();
+        for (text, visited) in [
+            ("room.1.*", 1),
+            ("room.1.>", 1),
+            ("room", 1),
+            ("room.2", 0),
+            ("user.*", 1),
+            ("room.*.posts", 101),
+            ("*.1", 105),
+            (">", 105),
+        ] {
+            let pattern = Pattern::parse(text).unwrap();
+            assert_eq!(pattern.candidates(&topics).count(), visited, "{text}");
+            let found = pattern.candidates(&topics).map(|(name, ())| name);
+            let found = found.filter(|name| pattern.matches(name));
+            let expected = topics.keys().filter(|name| pattern.matches(name));
+            assert!(found.eq(expected), "{text}");
         }
     }
 

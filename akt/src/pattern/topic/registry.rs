@@ -172,12 +172,11 @@ impl<M> State<M> {
                     .into_iter()
                     .collect()
             }
-            Subject::Pattern(pattern) => {
-                let matching = self.topics.iter().filter(|(name, _)| pattern.matches(name));
-                matching
-                    .filter_map(|(_, place)| place.topic.upgrade())
-                    .collect()
-            }
+            Subject::Pattern(pattern) => pattern
+                .candidates(&self.topics)
+                .filter(|(name, _)| pattern.matches(name))
+                .filter_map(|(_, place)| place.topic.upgrade())
+                .collect(),
         };
         let routes = topics
             .iter()
