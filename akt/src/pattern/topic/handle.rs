@@ -9,7 +9,7 @@ use crate::actor::meter::Measure;
 use crate::actor::{
     Accepts, ActorPath, ActorRef, DeadLetter, DeadLetterReason, Recipient, SendFault,
 };
-use crate::pattern::topic::members::{Ring, Sent, Subject, Subscriber};
+use crate::pattern::topic::members::{Group, Sent, Subject, Subscriber};
 use crate::pattern::topic::name::Pattern;
 use crate::pattern::topic::registry::{Inner, Registry, TopicError, Topics};
 use crate::pattern::topic::relay::{Audience, Relay};
@@ -181,16 +181,16 @@ impl<M: Clone + Send + 'static> Topic<M> {
         published
     }
 
-    fn publish_to(&self, group: &Ring<M>, mut message: M, published: &mut Published) {
+    fn publish_to(&self, group: &Group<M>, mut message: M, published: &mut Published) {
         let mut first = None;
-        for member in group.in_turn() {
+        for member in group.members.in_turn() {
             message = match member.send(message) {
                 Sent::Taken => {
                     published.taken += 1;
                     return;
                 }
                 Sent::Gone(message) => {
-                    self.forget(member);
+                    self.forget(&member);
                     message
                 }
                 Sent::Refused(fault, message) => {
@@ -201,7 +201,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
         }
         if let Some((member, fault)) = first {
             published.dropped += 1;
-            self.missed(member, &fault);
+            self.missed(&member, &fault);
         }
     }
 
@@ -289,7 +289,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
     pub fn stats(&self) -> TopicStats {
         let routes = self.registry.routes(&self.inner);
         TopicStats {
-            subscribers: routes.subscribers().count(),
+            subscribers: routes.count(),
             published: self.inner.published.load(Ordering::Relaxed),
             dropped: self.inner.dropped.load(Ordering::Relaxed),
         }

@@ -1,13 +1,14 @@
 //! Subscriber sets and the per-topic routes built from them.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use crate::actor::{Recipient, SendFault};
 use crate::dispatch::task;
 use crate::pattern::topic::name::Pattern;
 use crate::pattern::topic::relay::Filter;
+use crate::pattern::topic::rotation::Rotation;
 
 /// Identifies an actor by whether it is local and by its UID.
 pub(super) type Key = (bool, u64);
@@ -92,17 +93,17 @@ impl<M> Drop for Subscriber<M> {
 }
 
 /// A group: each message goes to one of its members.
-struct Group<M> {
-    id: u64,
-    /// The round-robin counter, shared with the routes.
-    turn: Arc<AtomicUsize>,
-    members: BTreeMap<Key, Arc<Subscriber<M>>>,
+pub(super) struct Group<M> {
+    /// See [`Filter::group_id`].
+    pub(super) id: u64,
+    /// They change only under the registry's lock.
+    pub(super) members: Rotation<Key, Arc<Subscriber<M>>>,
 }
 
 /// The subscribers of one name or pattern.
 pub(super) struct Members<M> {
     singles: BTreeMap<Key, Arc<Subscriber<M>>>,
-    groups: BTreeMap<Arc<str>, Group<M>>,
+    groups: BTreeMap<Arc<str>, Arc<Group<M>>>,
     count: usize,
 }
 
@@ -121,9 +122,9 @@ impl<M> Members<M> {
         self.count
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Arc<Subscriber<M>>> {
-        let grouped = self.groups.values().flat_map(|it| it.members.values());
-        self.singles.values().chain(grouped)
+    pub(super) fn all(&self) -> Vec<Arc<Subscriber<M>>> {
+        let grouped = self.groups.values().flat_map(|it| it.members.all());
+        self.singles.values().cloned().chain(grouped).collect()
     }
 
     pub(super) fn holds(&self, key: Key, group: Option<&str>) -> bool {
@@ -131,7 +132,7 @@ impl<M> Members<M> {
             None => self.singles.contains_key(&key),
             Some(group) => {
                 let group = self.groups.get(group);
-                group.is_some_and(|group| group.members.contains_key(&key))
+                group.is_some_and(|group| group.members.get(key).is_some())
             }
         }
     }
@@ -139,19 +140,17 @@ impl<M> Members<M> {
     /// Adds a subscriber, for which [`holds`](Self::holds) must be `false`.
     pub(super) fn add(&mut self, subscriber: Arc<Subscriber<M>>) {
         self.count += 1;
-        let members = match &subscriber.group {
-            None => &mut self.singles,
-            Some(name) => {
-                let group = self.groups.entry(Arc::clone(name));
-                let group = group.or_insert_with(|| Group {
-                    id: Filter::of(&subscriber).group_id().unwrap_or_default(),
-                    turn: Arc::default(),
-                    members: BTreeMap::new(),
-                });
-                &mut group.members
-            }
+        let Some(name) = &subscriber.group else {
+            self.singles.insert(subscriber.key, subscriber);
+            return;
         };
-        members.insert(subscriber.key, subscriber);
+        let group = self.groups.entry(Arc::clone(name)).or_insert_with(|| {
+            Arc::new(Group {
+                id: Filter::of(&subscriber).group_id().unwrap_or_default(),
+                members: Rotation::new(),
+            })
+        });
+        group.members.insert(subscriber.key, subscriber);
     }
 
     /// Removes and returns an actor's subscriptions that match `is_meant`.
@@ -160,40 +159,25 @@ impl<M> Members<M> {
         key: Key,
         is_meant: impl Fn(&Subscriber<M>) -> bool,
     ) -> Vec<Arc<Subscriber<M>>> {
-        let groups = self.groups.values_mut().map(|group| &mut group.members);
         let mut taken = Vec::new();
-        for members in groups.chain([&mut self.singles]) {
-            if members.get(&key).is_some_and(|known| is_meant(known)) {
-                taken.extend(members.remove(&key));
+        for group in self.groups.values() {
+            if group.members.get(key).is_some_and(|known| is_meant(&known)) {
+                taken.extend(group.members.remove(key));
             }
         }
-        self.groups.retain(|_, group| !group.members.is_empty());
+        if self.singles.get(&key).is_some_and(|known| is_meant(known)) {
+            taken.extend(self.singles.remove(&key));
+        }
+        self.groups.retain(|_, group| group.members.len() > 0);
         self.count -= taken.len();
         taken
     }
 }
 
-/// An immutable snapshot of a topic's destinations.
+/// A snapshot of a topic's destinations. It shares the groups with the registry, so their members are current.
 pub(super) struct Routes<M> {
     pub(super) singles: Vec<Arc<Subscriber<M>>>,
-    pub(super) groups: Vec<Ring<M>>,
-}
-
-/// A group, as publishers see it. Never empty.
-pub(super) struct Ring<M> {
-    /// See [`Filter::group_id`].
-    pub(super) id: u64,
-    turn: Arc<AtomicUsize>,
-    members: Vec<Arc<Subscriber<M>>>,
-}
-
-impl<M> Ring<M> {
-    /// Iterates over the members, starting at the next round-robin position.
-    pub(super) fn in_turn(&self) -> impl Iterator<Item = &Arc<Subscriber<M>>> {
-        let first = self.turn.fetch_add(1, Ordering::Relaxed) % self.members.len().max(1);
-        let members = self.members.iter();
-        members.clone().skip(first).chain(members.take(first))
-    }
+    pub(super) groups: Vec<Arc<Group<M>>>,
 }
 
 impl<M> Routes<M> {
@@ -209,11 +193,7 @@ impl<M> Routes<M> {
             for (key, single) in &members.singles {
                 singles.entry(*key).or_insert_with(|| Arc::clone(single));
             }
-            groups.extend(members.groups.values().map(|group| Ring {
-                id: group.id,
-                turn: Arc::clone(&group.turn),
-                members: group.members.values().cloned().collect(),
-            }));
+            groups.extend(members.groups.values().cloned());
         }
         Self {
             singles: singles.into_values().collect(),
@@ -222,8 +202,14 @@ impl<M> Routes<M> {
     }
 
     /// Iterates over all subscribers, including group members.
-    pub(super) fn subscribers(&self) -> impl Iterator<Item = &Arc<Subscriber<M>>> {
-        let grouped = self.groups.iter().flat_map(|group| &group.members);
-        self.singles.iter().chain(grouped)
+    pub(super) fn subscribers(&self) -> impl Iterator<Item = Arc<Subscriber<M>>> {
+        let grouped = self.groups.iter().flat_map(|group| group.members.all());
+        self.singles.iter().cloned().chain(grouped)
+    }
+
+    /// Returns the number of those subscribers.
+    pub(super) fn count(&self) -> usize {
+        let grouped = self.groups.iter().map(|group| group.members.len());
+        self.singles.len() + grouped.sum::<usize>()
     }
 }

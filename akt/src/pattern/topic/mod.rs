@@ -24,6 +24,7 @@ mod members;
 mod name;
 mod registry;
 pub(crate) mod relay;
+mod rotation;
 
 pub use handle::{Published, Topic, TopicPattern, TopicStats, TopicSubscriber};
 pub use registry::TopicError;

@@ -391,7 +391,7 @@ impl<M: Send + 'static> Registry<M> {
                 state.members(subject).map(|it| &*it).into_iter().collect()
             }
         };
-        let all: Vec<Vec<_>> = all.iter().map(|it| it.iter().cloned().collect()).collect();
+        let all: Vec<Vec<_>> = all.iter().map(|it| it.all()).collect();
         drop(state);
         let is_passivated = |it: &Arc<Subscriber<M>>| it.recipient.is_passivated_grain();
         // Each candidate frees one place. A topic or pattern is freed only with all its subscribers.
