@@ -174,3 +174,25 @@ async fn ranges_find_entries_that_are_inserted_among_removed_ones() {
         node.grain::<Workshop>(0).rearrange(seed).await.unwrap();
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn schema_check_loads_a_grain_once_for_its_state_and_once_for_its_index() {
+    const GRAINS: usize = 100;
+    let store = MemoryStore::new();
+    let node = observed(&store, &Log::default()).start().await.unwrap();
+    // The index is built in the background.
+    pass(60).await;
+    for key in 0..GRAINS as u64 {
+        node.grain::<Workshop>(key).finish(key + 1).await.unwrap();
+    }
+    node.shutdown().await;
+
+    let log = Log::default();
+    observed(&store, &log).check_schema().await.unwrap();
+    assert!(log.count("scan_index") > GRAINS, "the index is compared");
+    let reads = log.count("read");
+    assert!(
+        (2 * GRAINS..2 * GRAINS + 20).contains(&reads),
+        "{reads} reads"
+    );
+}

@@ -43,6 +43,8 @@ pub(crate) struct IndexComparison<'a> {
     spec: &'a IndexSpec,
     id: IndexId,
     remaining: Remaining,
+    /// A grain that was compared has no value, so the index may have an entry too many.
+    has_grain_without_value: bool,
     /// Names the first grains that share a unique value. They got it without a claim: from a host with
     /// the plain index, or from a change of the code.
     pub(crate) duplicates: Vec<String>,
@@ -55,6 +57,7 @@ impl<'a> IndexComparison<'a> {
             spec,
             id: IndexId::new(kind.types.name(), spec.stored_name()),
             remaining: Remaining::Grains(Bytes::new()),
+            has_grain_without_value: false,
             duplicates: Vec::new(),
         }
     }
@@ -89,7 +92,13 @@ impl<'a> IndexComparison<'a> {
             Remaining::Entries(after) => after,
         };
         let entries = self.entries(Bytes::new(), after, PAGE).await?;
-        if let Some(verdict) = self.compare_entries(&entries).await? {
+        if entries.found.state != IndexState::Complete {
+            return Ok(Some(Verdict::Incomplete));
+        }
+        // All grains have been compared by now. If each has a value, none needs to be loaded again.
+        if self.has_grain_without_value
+            && let Some(verdict) = self.compare_entries(&entries).await?
+        {
             return Ok(Some(verdict));
         }
         let rows = entries.found.rows;
@@ -121,11 +130,12 @@ impl<'a> IndexComparison<'a> {
     }
 
     /// Checks that the index has the grain's value.
-    async fn compare_grain(&self, key: &Bytes) -> Result<Option<Verdict>, StoreError> {
+    async fn compare_grain(&mut self, key: &Bytes) -> Result<Option<Verdict>, StoreError> {
         let Some(loaded) = self.load_value(key).await? else {
             return Ok(None);
         };
         let Some(value) = loaded.value.clone() else {
+            self.has_grain_without_value = true;
             return Ok(None);
         };
         let store = self.kind.store().await?;
