@@ -11,6 +11,11 @@
 //! That is valid while the journal only grows by the outcomes of those steps. In any other case, such as
 //! a retry, a compensation, an obstacle or the function's end, the thread is stopped and the engine
 //! replays. A failed write or an abort replaces the grain's transient fields, which stops it too.
+//!
+//! # Compensations
+//!
+//! Once a saga compensates, its steps are final, so every replay registers the same compensations. A long
+//! saga keeps those of one replay, and takes them in turn for as long as each succeeds at its first attempt.
 
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -21,7 +26,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::SagaCtx;
 use super::journal::{Entry, Journal, Wait};
 use super::obstacle::Obstacle;
-use super::replay::{Kind, Replayed, check_signal};
+use super::replay::{Kind, Replayed, check_signal, pop_compensation};
 use super::step::Step;
 use crate::base::panic::contain;
 use crate::dispatch::task;
@@ -30,7 +35,7 @@ use crate::system::ActorSystem;
 /// The length of a journal from which a replay costs more than switching threads.
 const LONG_JOURNAL: usize = 64;
 
-/// How many functions a system keeps. Further sagas are replayed.
+/// How many functions, or their compensations, a system keeps. Further sagas are replayed.
 const THREADS: usize = 64;
 
 /// How long a thread waits for a step, in real time. A replay adds little to a step that takes longer.
@@ -41,6 +46,15 @@ struct Threads(Arc<Semaphore>);
 impl Threads {
     fn new(count: usize) -> Self {
         Self(Arc::new(Semaphore::new(count)))
+    }
+
+    /// Returns `None` if the saga must keep nothing of its function between steps.
+    fn permit(kind: &Kind, system: &ActorSystem) -> Option<OwnedSemaphorePermit> {
+        if kind.always_replays {
+            return None;
+        }
+        let threads = system.extension_or(|| Self::new(THREADS));
+        Arc::clone(&threads.0).try_acquire_owned().ok()
     }
 }
 
@@ -84,6 +98,7 @@ impl HostChannel {
 #[derive(Default)]
 pub(super) struct Function {
     thread: Option<Box<Thread>>,
+    compensations: Option<Box<Compensations>>,
     /// An activation that takes only one step, as between long sleeps, would gain nothing from a thread.
     has_advanced: bool,
 }
@@ -100,6 +115,8 @@ impl Function {
         let is_between_steps = journal.pending.is_none() && journal.cause.is_none();
         let next = if let Some(thread) = &mut self.thread {
             thread.resume(journal)
+        } else if let Some(compensations) = &mut self.compensations {
+            compensations.resume(journal)
         } else if is_between_steps && self.has_advanced && journal.steps.len() >= LONG_JOURNAL {
             self.thread = Thread::start(kind, system, id, journal).map(Box::new);
             self.thread
@@ -113,11 +130,63 @@ impl Function {
             return Ok(next);
         }
         self.stop();
-        kind.replay(system, id, journal)
+        let (replayed, remaining) = kind.replay_with_compensations(system, id, journal)?;
+        let is_between_compensations = journal.pending.is_none() && journal.cause.is_some();
+        if is_between_compensations
+            && journal.steps.len() >= LONG_JOURNAL
+            && let Replayed::Step(step, _) = &replayed
+            && let Some(permit) = Threads::permit(kind, system)
+        {
+            self.compensations = Some(Box::new(Compensations {
+                current: step.description(),
+                done: journal.compensated.len(),
+                remaining,
+                _permit: permit,
+            }));
+        }
+        Ok(replayed)
     }
 
     pub(super) fn stop(&mut self) {
         self.thread = None;
+        self.compensations = None;
+    }
+}
+
+/// The compensations that the last replay has registered.
+struct Compensations {
+    /// The [description](Step::description) of the one that was last returned.
+    current: Step,
+    /// How many were done before it.
+    done: usize,
+    /// The last one is the next.
+    remaining: Vec<Step>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl Compensations {
+    /// Returns the saga's compensation, or `None` if that takes a replay.
+    fn resume(&mut self, journal: &Journal) -> Option<Replayed> {
+        let added = journal.compensated.get(self.done..)?;
+        let step = match &journal.pending {
+            _ if journal.cause.is_none() => return None,
+            None if added == [self.current.id] => {
+                let step = pop_compensation(&mut self.remaining)?;
+                self.current = step.description();
+                self.done += 1;
+                step
+            }
+            Some(pending) if added.is_empty() && pending.id == self.current.id => {
+                match pending.wait {
+                    Wait::Response(_) | Wait::Task | Wait::Child | Wait::Check(_) => {}
+                    // Another attempt needs a new closure or call.
+                    Wait::Retry(_) | Wait::Lost | Wait::Sleep(_) | Wait::Signal(_) => return None,
+                }
+                self.current.description()
+            }
+            _ => return None,
+        };
+        Some(Replayed::Step(Box::new(step), None))
     }
 }
 
@@ -134,11 +203,7 @@ struct Thread {
 
 impl Thread {
     fn start(kind: &Kind, system: &ActorSystem, id: &str, journal: &Journal) -> Option<Self> {
-        if kind.always_replays {
-            return None;
-        }
-        let threads = system.extension_or(|| Threads::new(THREADS));
-        let permit = Arc::clone(&threads.0).try_acquire_owned().ok()?;
+        let permit = Threads::permit(kind, system)?;
         let (step_sender, steps) = sync_channel(1);
         let (entries, entry_receiver) = sync_channel(1);
         let known = journal.steps.len();

@@ -516,7 +516,10 @@ impl<S: Saga> Host<S> {
                 self.wake = None;
             }
         }
-        if !matches!(self.state.status(), SagaStatus::Running(_)) {
+        if !matches!(
+            self.state.status(),
+            SagaStatus::Running(_) | SagaStatus::Compensating(_)
+        ) {
             self.function.get_mut().stop();
         }
         if let Some(task) = effects.task {

@@ -135,8 +135,8 @@ pub trait Saga: Schema {
     /// holds a lock or another resource across a step. A step then takes time in proportion to the journal.
     ///
     /// By default, the function gets its own thread after 64 steps, for up to 64 sagas per node. It is then replayed
-    /// after an activation, a failed attempt or a wait of 10 s, at its end, and for each compensation. A `TestKit`
-    /// always replays.
+    /// after an activation, a failed attempt or a wait of 10 s, at its end, and before and after its compensations.
+    /// A `TestKit` always replays.
     const ALWAYS_REPLAY: bool = false;
 
     /// How long a saga that has ended is kept, together with its steps. Its ID can be started again

@@ -86,6 +86,18 @@ impl Kind {
         id: &str,
         journal: &mut Journal,
     ) -> Result<Replayed, Obstacle> {
+        let (replayed, _) = self.replay_with_compensations(system, id, journal)?;
+        Ok(replayed)
+    }
+
+    /// Like [`replay`](Self::replay), but also returns the compensations that have yet to follow, in the
+    /// order of their registration.
+    pub(super) fn replay_with_compensations(
+        &self,
+        system: &ActorSystem,
+        id: &str,
+        journal: &mut Journal,
+    ) -> Result<(Replayed, Vec<Step>), Obstacle> {
         let recorded = journal.steps.len();
         let mut ctx = SagaCtx::new(system, self, id, journal);
         let replayed = self.run(&mut ctx, journal);
@@ -100,7 +112,7 @@ impl Kind {
             obstacle
         })?;
         journal.progress = ctx.progress;
-        Ok(replayed)
+        Ok((replayed, ctx.compensations))
     }
 
     fn run(&self, ctx: &mut SagaCtx, journal: &mut Journal) -> Result<Replayed, Obstacle> {
@@ -144,8 +156,7 @@ impl Kind {
                 return Err(Obstacle::mismatch(&place, "a failure", "none"));
             }
             (Some(cause), _) => {
-                let registered = std::mem::take(&mut ctx.compensations);
-                let next = next_compensation(registered, journal)?;
+                let next = next_compensation(&mut ctx.compensations, journal)?;
                 next.map_or(Replayed::Compensated(cause), |step| {
                     Replayed::Step(Box::new(step), None)
                 })
@@ -225,10 +236,10 @@ fn check_parallel_calls(pending: &Pending, step: &Step) -> Result<(), Obstacle> 
     Ok(())
 }
 
-/// Returns the last of the `registered` compensations that is not done. Those that are done must be
+/// Takes the last of the `registered` compensations that is not done. Those that are done must be
 /// the last ones registered, in reverse order, or one would be skipped or repeated.
 fn next_compensation(
-    mut registered: Vec<Step>,
+    registered: &mut Vec<Step>,
     journal: &mut Journal,
 ) -> Result<Option<Step>, Obstacle> {
     for (index, id) in journal.compensated.clone().into_iter().enumerate() {
@@ -246,11 +257,15 @@ fn next_compensation(
             }
         }
     }
-    Ok(registered.pop().map(|mut step| {
-        let earlier = registered.iter().filter(|earlier| earlier.id == step.id);
-        step.occurrence = earlier.count();
-        step
-    }))
+    Ok(pop_compensation(registered))
+}
+
+/// Takes the last of the `registered` compensations.
+pub(super) fn pop_compensation(registered: &mut Vec<Step>) -> Option<Step> {
+    let mut step = registered.pop()?;
+    let earlier = registered.iter().filter(|earlier| earlier.id == step.id);
+    step.occurrence = earlier.count();
+    Some(step)
 }
 
 impl Journal {

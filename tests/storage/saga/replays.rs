@@ -82,6 +82,45 @@ async fn deadline_compensates_a_running_function() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn only_a_failed_compensation_replays_a_long_saga() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let _guard = begin(ctx).await;
+            let account = ctx.grain::<Account>(1);
+            for number in 0..20 {
+                ctx.compensate(account.note(number.to_string()));
+                let log = log(ctx);
+                ctx.compensate_with("undo", move |key| async move {
+                    log.add(format!("key {key}"));
+                    if number == 10 && log.count(&format!("key {key}")) == 1 {
+                        return Err("planned".into());
+                    }
+                    Ok(())
+                });
+            }
+            ctx.sleep(secs(1000)).await;
+            Ok(0)
+        })
+    };
+    let world = World::default();
+    let (node, saga) = world.run(code).await;
+    pass(1).await;
+    let before = world.log.count("run");
+    saga.cancel().await.unwrap();
+    assert_eq!(soon(saga.result()).await, Err(SagaError::Canceled));
+
+    let runs = world.log.count("run") - before;
+    assert!(runs < 15, "{runs} replays for 40 compensations");
+    let expected: Vec<_> = (0..20).rev().map(|number| number.to_string()).collect();
+    assert_eq!(notes(&node, 1).await, expected);
+    // The retry gets the key of its first attempt, and no other compensation does.
+    let mut keys = world.log.all();
+    keys.retain(|entry| entry.starts_with("key "));
+    assert_eq!(keys.len(), 21);
+    assert_eq!(std::collections::BTreeSet::from_iter(keys).len(), 20);
+}
+
+#[tokio::test(start_paused = true)]
 async fn abandoning_drops_the_function() {
     let world = World::default();
     let (_node, saga) = world.run(WAITS).await;
