@@ -104,3 +104,43 @@ fn restart_resets_state_stack() {
         assert_eq!(back, Ok((false, EditorState::Reading)));
     });
 }
+
+#[actor(states(Held, Free))]
+struct Lock {
+    log: Log,
+}
+
+#[handlers]
+impl Lock {
+    #[handler(in = Free)]
+    pub fn acquire(&mut self, owner: u32, ctx: &mut Ctx<Self>) {
+        self.log.add(owner.to_string());
+        ctx.become_(LockState::Held);
+    }
+
+    #[handler]
+    pub fn release(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.become_(LockState::Free);
+    }
+
+    #[handler]
+    pub fn waiting(&mut self, ctx: &mut Ctx<Self>) -> usize {
+        ctx.stashed()
+    }
+}
+
+#[test]
+fn messages_that_are_stashed_again_keep_their_order() {
+    on_every_runtime(|system| async move {
+        let log = Log::default();
+        let lock = system.spawn(Lock { log: log.clone() }).await.unwrap();
+        (0..10).for_each(|owner| lock.acquire(owner).tell().unwrap());
+        for owner in 10..30 {
+            lock.acquire(owner).tell().unwrap();
+            lock.release().tell().unwrap();
+            assert_eq!(soon(lock.waiting()).await, Ok(10));
+        }
+        let expected: Vec<_> = (0..20).map(|owner| owner.to_string()).collect();
+        assert_eq!(log.all(), expected);
+    });
+}

@@ -300,7 +300,7 @@ impl<'t> Turn<'t> {
         if !self.vtable().has_options && self.is_exclusive() {
             return Next::Exit(self.wait());
         }
-        if self.return_to_locked_mailbox() {
+        if self.return_to_locked_mailbox() || self.stash_ready() {
             return Next::Again;
         }
         let kept = self.work_if_any().and_then(|work| work.next_ready());

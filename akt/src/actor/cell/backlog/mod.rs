@@ -13,6 +13,9 @@
 //! which preserves the order however often it is deferred again. The backlog sees neither the cell nor
 //! the inside of a message, and runs no user code.
 //!
+//! A state change makes all of `WrongState` ready. If the actor changes its state again before it has
+//! handled them, and the rest can only wait, they [return at once](Backlog::defer_ready).
+//!
 //! `Stashed` and `WrongState` share the stash limit. Other messages from the mailbox keep their
 //! permits, so the mailbox's capacity, if any, bounds them. A deferred reminder or durable send is
 //! never dropped while the actor runs: it would be read from the store again, after later ones. Only
@@ -26,7 +29,7 @@ mod tests;
 use std::collections::{BTreeSet, VecDeque};
 
 use super::message::AnyMessage;
-use queue::Queue;
+use queue::{ALL_STATES, Queue};
 
 pub(super) use origin::{Deferred, Origin, Position};
 
@@ -149,7 +152,26 @@ impl<M> Backlog<M> {
             !message.origin.position.is_new(),
             "a deferred message has a position"
         );
-        self.queue_mut(reason).push(message);
+        self.queue_mut(reason).push(message, ALL_STATES);
+    }
+
+    /// Defers a message for [`Reason::WrongState`] whose delivery has no effect except in `states`, which is a mask.
+    pub(super) fn defer_until(&mut self, message: Deferred<M>, states: u64) {
+        self.wrong_state.push(message, states);
+    }
+
+    /// Returns `true` if the next messages are ready ones that all wait for other states than `state`.
+    pub(super) fn can_defer_ready(&self, state: u8) -> bool {
+        self.ready.waits_in(state) && !self.has(Reason::BehindExclusive)
+    }
+
+    /// Has the effect of delivering those messages. Returns `false`, and moves none, if the stash would exceed `limit`.
+    pub(super) fn defer_ready(&mut self, limit: usize) -> bool {
+        let fits = self.in_stash() + self.ready.len() <= limit;
+        if fits {
+            self.wrong_state.merge(std::mem::take(&mut self.ready));
+        }
+        fits
     }
 
     /// Makes all messages ready that wait for `reason`, and returns their number.
@@ -165,7 +187,7 @@ impl<M> Backlog<M> {
         let Some(oldest) = self.stashed.pop() else {
             return false;
         };
-        self.ready.push(oldest);
+        self.ready.push(oldest, ALL_STATES);
         true
     }
 

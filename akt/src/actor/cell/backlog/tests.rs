@@ -146,3 +146,47 @@ fn message_does_not_overtake_an_older_one() {
     let waits = positions.map(|position| backlog.has_older(reason, position));
     assert_eq!(waits, [true, false, true]);
 }
+
+const OPEN: u8 = 0;
+const CLOSED: u8 = 1;
+
+/// Returns a backlog whose messages waited for `OPEN`, and were made ready by a state change.
+fn released(count: u64) -> Backlog<u64> {
+    let mut backlog = Backlog::default();
+    for id in 1..=count {
+        backlog.defer_until(message(id), 1 << OPEN);
+    }
+    backlog.release(Reason::WrongState);
+    backlog
+}
+
+#[test]
+fn lock_takes_each_waiting_message_out_once() {
+    let mut backlog = released(100);
+    for id in 1..100 {
+        assert!(!backlog.can_defer_ready(OPEN));
+        assert_eq!(ids(backlog.next(false)), [id]);
+        assert!(backlog.can_defer_ready(CLOSED) && backlog.defer_ready(100));
+        assert!(backlog.next(false).is_none());
+        backlog.release(Reason::WrongState);
+    }
+}
+
+#[test]
+fn ready_messages_are_delivered_if_one_may_do_more_than_wait() {
+    for reason in [
+        Reason::Ready,
+        Reason::Stashed,
+        Reason::WrongState,
+        Reason::BehindExclusive,
+    ] {
+        let mut backlog = released(2);
+        backlog.defer(message(3), reason);
+        backlog.release(Reason::Stashed);
+        backlog.release(Reason::WrongState);
+        assert!(!backlog.can_defer_ready(CLOSED), "{reason:?}");
+    }
+    let mut backlog = released(2);
+    assert!(!backlog.defer_ready(1), "the stash would overflow");
+    assert_eq!(backlog.count(Reason::Ready), 2);
+}

@@ -48,6 +48,13 @@ impl Turn<'_> {
         self.engine().start_observing();
     }
 
+    /// Returns `true` if a queued message has yet to be discarded.
+    pub(in crate::actor::cell) fn expects_refused(&mut self) -> bool {
+        self.extras_if_any()
+            .and_then(|extras| extras.observer.as_ref())
+            .is_some_and(|observer| observer.refused > 0)
+    }
+
     /// Returns `true` if `message` is one of the expected refused messages.
     pub(in crate::actor::cell) fn match_refused(&mut self, message: &dyn AnyMessage) -> bool {
         let observer = self

@@ -319,9 +319,14 @@ impl Turn<'_> {
         let reason = match options.otherwise {
             WrongStatePolicy::Stash => {
                 let limit = self.stash_limit();
+                let only_waits = self.only_waits_for_state(&mut kept);
                 let work = self.extras().work.get_or_insert_default();
                 if work.backlog.in_stash() < limit {
-                    work.backlog.defer(kept, Reason::WrongState);
+                    if only_waits {
+                        work.backlog.defer_until(kept, options.states);
+                    } else {
+                        work.backlog.defer(kept, Reason::WrongState);
+                    }
                     let stashed = work.backlog.in_stash();
                     self.base().set_stashed(stashed);
                     return;
@@ -345,6 +350,33 @@ impl Turn<'_> {
             let letter = DeadLetter::new(base.path(), base.uid, method, reason);
             base.services().dead_letter(letter);
         }
+    }
+
+    /// Returns `true` if delivering a message in a wrong state would do nothing but stash it again. A delivery
+    /// also drops a tick whose timer was canceled and a message whose context has expired, and may involve the gate.
+    fn only_waits_for_state(&mut self, kept: &mut Deferred) -> bool {
+        if let Some(context) = kept.message.take_context() {
+            kept.message.set_context(context);
+            return false;
+        }
+        kept.origin.timer == 0 && !self.vtable().is_durable()
+    }
+
+    /// Stashes all ready messages at once if each would be stashed again, and returns `true` if it did.
+    pub(super) fn stash_ready(&mut self) -> bool {
+        let state = self.engine().state;
+        let can_defer = self
+            .work_if_any()
+            .is_some_and(|work| work.backlog.can_defer_ready(state));
+        if !can_defer || self.expects_refused() {
+            return false;
+        }
+        let limit = self.stash_limit();
+        let is_deferred = self
+            .work_if_any()
+            .is_some_and(|work| work.backlog.defer_ready(limit));
+        self.claim.ctx().publish_stash();
+        is_deferred
     }
 
     /// Assigns a position to a message that has none.
