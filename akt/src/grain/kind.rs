@@ -499,8 +499,8 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// Call this once for each field. Releases match the fields by their order, so add a new one last.
     ///
-    /// A node fails to start if its types cannot read those of a running host, unless its types have run in the
-    /// cluster before. That check does not see a removed variant, a narrower number or the inside of a codec.
+    /// A node fails to start if its types cannot read every value of a running host's types, unless its types have
+    /// run in the cluster before. That check sees neither the inside of a codec, nor the `from` type of a new version.
     ///
     /// If the state exceeds the message size limit or cannot be deserialized, an error is logged
     /// and the grain starts from its factory. Passivation, failures and crashes do not keep it.

@@ -3,6 +3,7 @@
 //!
 //! Those fields are in no store, so the running nodes describe their types. Each also remembers the types of the
 //! nodes that it has started beside. Types that have run in the cluster pass, which allows a restart and a rollback.
+//! A rollback may fail to read a value, for which its node logs an error.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -57,8 +58,7 @@ impl GrainsBuilder {
 
             if !has_run && !self.accepted.contains(name) {
                 for (node, host) in hosts {
-                    let mut pairs = types.fields.iter().zip(&host.fields);
-                    if let Some(problem) = pairs.find_map(|(own, sent)| own.problem_reading(sent)) {
+                    if let Some(problem) = problem_reading(&types.fields, &host.fields) {
                         return Err(GrainsError::MigratedType {
                             name,
                             host: node.addr,
@@ -104,6 +104,24 @@ impl GrainsBuilder {
         }
         Ok(similar.into_iter().take(EARLIER_RELEASES).collect())
     }
+}
+
+/// Says why a node with the fields `own` would lose or misread one of the fields `sent`.
+fn problem_reading(own: &[TypeShape], sent: &[TypeShape]) -> Option<String> {
+    let mut pairs = own.iter().zip(sent);
+    if let Some(problem) = pairs.find_map(|(own, sent)| own.problem_reading(sent)) {
+        return Some(problem);
+    }
+
+    // Fields are matched by their order, so removing any but the last would shift the others.
+    let last = own.last()?;
+    let mut surplus = sent.iter().skip(own.len());
+    let may_have_shifted = surplus.any(|sent| last.problem_reading(sent).is_none());
+    may_have_shifted.then(|| {
+        "it migrates fewer fields, and their types do not show that the last one was removed; \
+         keep each call of `migrate`"
+            .to_owned()
+    })
 }
 
 /// Unrelated kinds often migrate the same standard type, so only a shared message is evidence.

@@ -1,13 +1,16 @@
 //! Describes a type to another node, which can then tell whether it would read the type's values.
 //!
-//! The schema check decodes stored values instead. Use this where the values are out of reach. It reports only
-//! what the types prove, so a removed variant, a narrower integer and the inside of a codec all pass.
+//! The schema check decodes stored values instead. Use this where the values are out of reach. It reports a type
+//! that cannot read every possible value. It sees neither the inside of a codec, nor the `from` type of a version.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rkyv::{Archive, Deserialize, Serialize};
 
 use super::schema::{Member, Outline, WireType};
+
+/// Starts the name of an array, which ends with its length.
+const ARRAY: &str = "array of ";
 
 /// A type and its parts, which refer to each other by their positions. The first is the type itself.
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
@@ -107,9 +110,13 @@ impl TypeShape {
         }
 
         self.0.push(ShapePart::default());
+        let name = match outline.length {
+            Some(length) => format!("{ARRAY}{length}"),
+            None => outline.name.clone(),
+        };
         let mut part = ShapePart {
             form,
-            name: outline.name.clone(),
+            name,
             version: outline.version.unwrap_or(1),
             dropped: outline.dropped.iter().map(|it| (*it).to_owned()).collect(),
             ..ShapePart::default()
@@ -197,12 +204,17 @@ fn compare(
     let name = &own.name;
     let contents = || own.contents.iter().copied();
     let sent_contents = || sent.contents.iter().copied();
+    if is_narrower(own, sent) {
+        let sent = &sent.name;
+        return Err(format!(
+            "`{name}` cannot hold every value of `{sent}`; keep the type"
+        ));
+    }
     match (own.form, sent.form) {
         (Form::Optional, Form::Optional) | (Form::List, Form::List) | (Form::Map, Form::Map) => {
             pending.extend(contents().zip(sent_contents()));
         }
         (Form::Optional, _) => pending.extend(contents().map(|inner| (inner, positions.1))),
-        (_, Form::Optional) => pending.extend(sent_contents().map(|inner| (positions.0, inner))),
         (Form::Other, _) | (_, Form::Other) => {
             if *name == sent.name {
                 pending.extend(contents().zip(sent_contents()));
@@ -227,6 +239,46 @@ fn compare(
     Ok(())
 }
 
+/// Returns `true` if `own` reads only some values of `sent`, whatever their contents are.
+fn is_narrower(own: &ShapePart, sent: &ShapePart) -> bool {
+    match (own.form, sent.form) {
+        (Form::Optional | Form::Other, _) => false,
+        (_, Form::Optional) => true,
+        (Form::Integer, Form::Integer) => !Integers::of(&own.name).includes(Integers::of(&sent.name)),
+        (Form::Float, Form::Float) => own.name == "f32" && sent.name == "f64",
+        (Form::List, Form::List) => own.name.starts_with(ARRAY) && own.name != sent.name,
+        _ => false,
+    }
+}
+
+/// The values of an integer type.
+#[derive(Clone, Copy)]
+struct Integers {
+    /// The number of bits, without the sign.
+    bits: u32,
+    has_negatives: bool,
+    has_zero: bool,
+}
+
+impl Integers {
+    fn of(name: &str) -> Self {
+        let plain = name.trim_start_matches("nonzero ");
+        let has_negatives = plain.starts_with('i');
+        let width: u32 = plain.trim_start_matches(['i', 'u']).parse().unwrap_or(0);
+        Self {
+            bits: width.saturating_sub(u32::from(has_negatives)),
+            has_negatives,
+            has_zero: plain == name,
+        }
+    }
+
+    fn includes(self, other: Self) -> bool {
+        self.bits >= other.bits
+            && (self.has_negatives || !other.has_negatives)
+            && (self.has_zero || !other.has_zero)
+    }
+}
+
 fn compare_variants(
     own: &ShapePart,
     sent: &ShapePart,
@@ -238,6 +290,10 @@ fn compare_variants(
             compare_fields(own, variant, theirs, pending)?;
         } else if let Some(new) = own.variants.iter().find(is_new) {
             return Err(undeclared_rename(&own.name, &theirs.names, &new.names));
+        } else {
+            let name = &own.name;
+            let variant = current(&theirs.names);
+            return Err(format!("`{name}` lacks the variant `{variant}`; keep it"));
         }
     }
     Ok(())
@@ -294,4 +350,40 @@ fn meet(first: &str, second: &str) -> bool {
     first
         .split('|')
         .any(|name| second.split('|').any(|other| other == name))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::num::{NonZeroI16, NonZeroU8};
+
+    use super::*;
+    use crate::wire::Wire;
+
+    fn reads<Own: Wire, Sent: Wire>() -> bool {
+        let own = TypeShape::of(WireType::of::<Own>());
+        let sent = TypeShape::of(WireType::of::<Sent>());
+        own.problem_reading(&sent).is_none()
+    }
+
+    /// Returns `true` if `Wide` reads every value of `Narrow`, but not the reverse.
+    fn is_wider<Wide: Wire, Narrow: Wire>() -> bool {
+        reads::<Wide, Narrow>() && !reads::<Narrow, Wide>() && reads::<Narrow, Narrow>()
+    }
+
+    #[test]
+    fn type_must_hold_every_value() {
+        assert!(is_wider::<u64, u32>());
+        assert!(is_wider::<i128, i8>());
+        assert!(is_wider::<i16, u8>());
+        assert!(is_wider::<u8, NonZeroU8>());
+        assert!(is_wider::<NonZeroI16, NonZeroU8>());
+        assert!(is_wider::<f64, f32>());
+        assert!(is_wider::<Option<u8>, u8>());
+        assert!(is_wider::<Vec<u16>, [u16; 2]>());
+        assert!(is_wider::<(bool, Vec<u32>), (bool, Vec<u16>)>());
+
+        assert!(!reads::<u128, i8>());
+        assert!(!reads::<i64, u64>());
+        assert!(!reads::<[u16; 3], [u16; 2]>());
+    }
 }

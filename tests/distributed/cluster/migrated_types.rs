@@ -5,6 +5,7 @@ use akt::grain::{GrainKind, GrainsError};
 use akt::node::{NodeBuilder, NodeError};
 use akt::prelude::*;
 use akt_tests::nodes::member;
+use akt_tests::support::Warnings;
 
 /// Declares a module with a release of `Meter`, whose migrated `Window` adds samples to the field `$sum`.
 macro_rules! release {
@@ -27,8 +28,9 @@ macro_rules! release {
             impl Meter {
                 #[handler]
                 pub fn add(&mut self, sample: u64) -> u64 {
-                    self.window.$sum += sample;
-                    self.window.$sum
+                    let sum = u64::from(self.window.$sum) + sample;
+                    self.window.$sum = sum.try_into().unwrap();
+                    sum
                 }
             }
 
@@ -94,6 +96,21 @@ nested!(
     }
 );
 nested!(
+    removed_variant,
+    #[message]
+    enum Mark {
+        Gap { length: u32 },
+    }
+);
+nested!(
+    signed,
+    #[message]
+    enum Mark {
+        Gap { length: i32 },
+        Group(Vec<Mark>),
+    }
+);
+nested!(
     compatible_variants,
     #[message(name = "Note")]
     enum Mark {
@@ -118,6 +135,16 @@ release!(
         sum: u64,
         marks: Vec<Mark>,
         peak: i64,
+    }
+);
+release!(
+    narrow,
+    sum,
+    #[message]
+    #[derive(Default)]
+    struct Window {
+        sum: u8,
+        marks: Vec<Mark>,
     }
 );
 release!(
@@ -233,6 +260,9 @@ async fn change_that_loses_state_is_refused() {
         (renamed::RELEASE, r#"#[rename_from = "sum"]"#),
         (renamed_variant::RELEASE, r#"#[rename_from = "Gap"]"#),
         (other_type::RELEASE, "`string` cannot be read from `u32`"),
+        (removed_variant::RELEASE, "lacks the variant `Group`"),
+        (narrow::RELEASE, "`u8` cannot hold every value of `u64`"),
+        (signed::RELEASE, "`i32` cannot hold every value of `u32`"),
         (renamed_kind::RELEASE, r#"keep the name "Meter""#),
         (moved_kind::RELEASE, r#"keep the name "Meter""#),
     ]
@@ -275,6 +305,61 @@ async fn compatible_change_keeps_the_state_and_can_be_rolled_back() {
         rolled_back.start().await.unwrap().shutdown().await;
         restarted.shutdown().await;
     }
+}
+
+#[tokio::test]
+async fn rollback_keeps_the_values_that_fit_and_reports_the_others() {
+    let warnings = Warnings::capture();
+    let old = (narrow::RELEASE.host)(member("old", &[]));
+    let old = old.start().await.unwrap();
+    let wide = joining(first::RELEASE, "wide", &old).start().await.unwrap();
+    old.shutdown().await;
+    let rolled_back = joining(narrow::RELEASE, "rolled-back", &wide);
+
+    let fitting = 0..GRAINS;
+    let too_large = GRAINS;
+    for key in fitting {
+        (first::RELEASE.add)(&wide, key, 5).await;
+    }
+    (first::RELEASE.add)(&wide, too_large, 256).await;
+    let rolled_back = rolled_back.start().await.unwrap();
+    wide.shutdown().await;
+
+    assert_sums_kept(narrow::RELEASE, &rolled_back).await;
+    assert_eq!((narrow::RELEASE.add)(&rolled_back, too_large, 0).await, 0);
+    let logged = warnings.take();
+    let mut reports = logged.lines().filter(|it| it.contains("failed to migrate"));
+    let path = format!("/Meter/{too_large}");
+    assert!(reports.next().is_some_and(|it| it.contains(&path)), "{logged}");
+    assert_eq!(reports.next(), None);
+    rolled_back.shutdown().await;
+}
+
+#[grain(key = u64, name = "Range")]
+#[derive(Default)]
+struct Range {
+    low: u64,
+    high: u64,
+    unit: String,
+}
+
+#[handlers]
+impl Range {}
+
+#[tokio::test]
+async fn removed_field_is_refused_if_another_may_take_its_value() {
+    let low = || GrainKind::<Range>::default().migrate(|range| &mut range.low);
+    let bounds = || low().migrate(|range| &mut range.high);
+    let all = bounds().migrate(|range| &mut range.unit);
+    let old = member("old", &[]).grain_kind(all).start().await.unwrap();
+    let joining = |name| member(name, &[old.cluster().local_node().addr]);
+
+    let high = GrainKind::<Range>::default().migrate(|range| &mut range.high);
+    let error = joining("high").grain_kind(high).start().await.unwrap_err();
+    assert!(error.to_string().contains("fewer fields"), "{error}");
+    let without_unit = joining("bounds").grain_kind(bounds());
+    without_unit.start().await.unwrap().shutdown().await;
+    old.shutdown().await;
 }
 
 #[tokio::test]
