@@ -1,7 +1,7 @@
 //! Refuses a projection that would handle events again, because its offsets are not under its name.
 //!
 //! That is so if a projection is new to the store, and either its [program](crate::persistence::data::schema::programs)
-//! has lost one that reads the same kind, or the projection was removed and nothing clears its output.
+//! has lost one that reads the same kind and still has offsets, or the projection was removed and nothing clears its output.
 //! A projection that has a record is never refused, so restarts and rollbacks pass.
 
 use std::collections::BTreeMap;
@@ -97,7 +97,7 @@ async fn check(definitions: &[Definition], system: &ActorSystem) -> Result<(), S
             other.kind == options.kind
                 && other.offsets.iter().any(|offset| *offset > 0)
                 && !Service::of(system).runs(&other.name)
-                && programs.is_left_by(&program, &other.name)
+                && programs.dropped_by(&program, &other.name).is_some()
         };
         if let Some(other) = stored.iter().find(is_replaced) {
             return Err(renamed(name, root, &other.name));

@@ -70,10 +70,7 @@ impl SchemaCheck {
             if identity::is_accepted(system, name) {
                 tracing::warn!(kind = name, "the schema check is turned off for this kind");
             } else {
-                let is_hosted = |kind: String| async move {
-                    Ok(!super::hosts::others(system, &kind).await?.is_empty())
-                };
-                Box::pin(kind.check_for_orphans(&program, is_hosted)).await?;
+                Box::pin(kind.check_for_orphans(&program)).await?;
                 let other_hosts = super::hosts::others(&kind.system, name);
                 Box::pin(kind.check_schema(extent, other_hosts)).await?;
             }

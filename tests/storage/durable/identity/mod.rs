@@ -115,8 +115,33 @@ const CHANGES: &[Deploys] = &[
         ],
     },
     Deploys {
-        name: "a removal, a later addition and a rollback",
+        name: "a change after the start of a smaller program with the same system name",
+        applies_to: |thing| can_be_removed(thing) && thing != Thing::Reshaped,
+        steps: &[
+            Starts(&[Old]),
+            Starts(&[]),
+            Refused,
+            Starts(&[Fixed]),
+            Starts(&[]),
+            Accepted,
+            Starts(&[Changed]),
+            Starts(&[Old]),
+        ],
+    },
+    Deploys {
+        name: "a removal, a restart, a second program and a rollback",
         applies_to: can_be_removed,
+        steps: &[
+            Starts(&[Old]),
+            Starts(&[]),
+            Starts(&[]),
+            SecondProgram,
+            Starts(&[Old]),
+        ],
+    },
+    Deploys {
+        name: "a removal, a later addition that is less alike, and a rollback",
+        applies_to: |thing| matches!(thing, Thing::Reshaped | Thing::Actor),
         steps: &[Starts(&[]), Starts(&[Separate]), Starts(&[Old])],
     },
     Deploys {

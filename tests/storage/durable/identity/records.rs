@@ -53,6 +53,27 @@ async fn golden_file_loads() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn golden_file_with_a_retired_kind_loads() {
+    let mut world = World::new(Thing::Kind, Backend::Plain);
+    world.take(Starts(&[First])).await.unwrap();
+    world.take(Starts(&[])).await.unwrap();
+    load_golden(&world.store, "akt.kinds", "program-retired-1.bin").await;
+    world.take(Refused).await.unwrap();
+    // Without the record, this would be refused too.
+    world.take(SecondProgram).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_projection_starts_once_the_dropped_one_is_removed() {
+    let mut world = World::new(Thing::Projection, Backend::Plain);
+    world.take(Starts(&[First])).await.unwrap();
+    let node = start_node(world.release(&[])).await.unwrap();
+    node.projection("mails").remove().await.unwrap();
+    node.shutdown().await;
+    world.take(Starts(&[Separate])).await.unwrap();
+}
+
+#[tokio::test(start_paused = true)]
 async fn projection_that_is_started_on_a_running_node_is_checked_too() {
     let mut world = World::new(Thing::Projection, Backend::Plain);
     let mut deploy = async |projections: Vec<Projection<u64, u64>>| {
@@ -138,4 +159,70 @@ async fn kind_that_is_renamed_with_a_field_is_refused_beside_a_smaller_program()
         assert!(error.contains("`bank.Pocket` would start empty"), "{error}");
         old.shutdown().await;
     }
+}
+
+#[message(part)]
+struct PurseV1 {
+    balance: u64,
+}
+
+/// It has no field of `Purse`, but converts its states.
+#[grain(key = u64, name = "bank.Vault", durable(version = 2, from(PurseV1)))]
+#[derive(Default)]
+struct Vault {
+    cents: u64,
+}
+
+impl From<PurseV1> for Vault {
+    fn from(old: PurseV1) -> Self {
+        Self { cents: old.balance }
+    }
+}
+
+#[handlers]
+impl Vault {}
+
+#[grain(key = u64, name = "bank.Branch", durable)]
+#[derive(Default)]
+struct Branch {
+    city: String,
+}
+
+#[handlers]
+impl Branch {}
+
+/// It has no field of `Account`, but replays its events.
+#[grain(key = String, name = "Statement", durable(events = Change))]
+#[derive(Default)]
+struct Statement {
+    lines: u64,
+}
+
+#[handlers]
+impl Statement {
+    #[on(event)]
+    fn apply(&mut self, _change: Change) {
+        self.lines += 1;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn kind_without_a_common_field_is_refused_only_if_it_could_read_the_data() {
+    let mut world = World::new(Thing::Kind, Backend::Plain);
+    let old = world.release(&[]).grain::<Purse>().grain::<Account>();
+    let old = start_node(old).await.unwrap();
+    old.grain::<Purse>(1).deposit().await.unwrap();
+    let account = old.grain::<Account>("a".to_owned());
+    account.emit(vec![Change::Deposited(1)]).await.unwrap();
+    old.shutdown().await;
+
+    let converting = start_node(world.release(&[]).grain::<Vault>()).await;
+    let error = converting.unwrap_err();
+    assert!(error.contains(r#"keep the name "bank.Purse""#), "{error}");
+    let replaying = start_node(world.release(&[]).grain::<Statement>()).await;
+    let error = replaying.unwrap_err();
+    assert!(error.contains(r#"keep the name "Account""#), "{error}");
+
+    let unrelated = start_node(world.release(&[]).grain::<Branch>()).await;
+    unrelated.unwrap().shutdown().await;
 }

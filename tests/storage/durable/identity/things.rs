@@ -12,6 +12,8 @@ pub enum Thing {
     Kind,
     /// The package in a kind's name.
     Package,
+    /// A kind that also loses one field and gains another.
+    Reshaped,
     Saga,
     Actor,
     /// A field of a durable actor.
@@ -72,6 +74,10 @@ counter!(
     grain(key = u64, name = "ledger.Purse", durable),
     cents
 );
+
+counter!(Card, grain(key = u64, name = "bank.Card", durable), balance, pin: Option<u16>);
+counter!(Pass, grain(key = u64, name = "bank.Pass", durable), balance, tier: Option<u8>);
+counter!(FixedPass, grain(key = u64, name = "bank.Card", durable(drop_fields("pin"))), balance, tier: Option<u8>);
 
 counter!(Till, actor(name = "bank.Till", durable), balance);
 counter!(Drawer, actor(name = "bank.Drawer", durable), balance);
@@ -234,9 +240,10 @@ pub fn unchanged(node: NodeBuilder) -> NodeBuilder {
 }
 
 impl Thing {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Kind,
         Self::Package,
+        Self::Reshaped,
         Self::Saga,
         Self::Actor,
         Self::ActorField,
@@ -252,6 +259,7 @@ impl Thing {
         match self {
             Self::Kind => (r#"keep the name "bank.Purse""#, "bank.Wallet"),
             Self::Package => (r#"keep the name "bank.Purse""#, "ledger.Purse"),
+            Self::Reshaped => (r#"keep the name "bank.Card""#, "bank.Pass"),
             Self::Saga => (r#"keep the name "bank.Transfer""#, "bank.Payment"),
             Self::Actor => (r#"keep the name "bank.Till""#, "bank.Drawer"),
             Self::ActorField => (r#"#[rename_from = "balance"]"#, "bank.Till"),
@@ -275,6 +283,9 @@ impl Thing {
                 (Self::Kind | Self::Package, Form::Fixed) => node.grain::<FixedWallet>(),
                 (Self::Kind, _) => node.grain::<Wallet>(),
                 (Self::Package, _) => node.grain::<MovedPurse>(),
+                (Self::Reshaped, _) if is_old => node.grain::<Card>(),
+                (Self::Reshaped, Form::Fixed) => node.grain::<FixedPass>(),
+                (Self::Reshaped, _) => node.grain::<Pass>(),
                 (Self::Saga, _) if is_old => node.saga::<Transfer>(),
                 (Self::Saga, Form::Fixed) => node.saga::<FixedPayment>(),
                 (Self::Saga, _) => node.saga::<Payment>(),
@@ -322,6 +333,8 @@ impl Thing {
             (_, Form::Changed | Form::Separate) | (Self::Field, Form::Fixed) => return Ok(()),
             (Self::Kind | Self::Package, Form::Fixed) => node.grain::<FixedWallet>(1).add(0).await,
             (Self::Kind | Self::Package, _) => node.grain::<Purse>(1).add(amount).await,
+            (Self::Reshaped, Form::Fixed) => node.grain::<FixedPass>(1).add(0).await,
+            (Self::Reshaped, _) => node.grain::<Card>(1).add(amount).await,
             (Self::Key, Form::Fixed) => {
                 let key = ByCompany {
                     company: 1,

@@ -4,12 +4,15 @@
 //! that has data, and the two resemble each other. Once a kind has started or has data, the start that
 //! orphaned the other is past, and refusing a restart or a rollback would be an outage.
 //!
+//! If the same release loses the one kind and gains the other, it is enough that the new type could read any of
+//! the data. A kind that was lost earlier is compared with every later kind, so the two must be more alike.
+//!
 //! A running host of the stored kind is no excuse: that is how the change looks in a rolling deploy, and the
 //! callers on the new node would read empty grains at once.
 
 use std::collections::BTreeSet;
 
-use super::programs::{Category, Program, Programs};
+use super::programs::{Category, Dropped, Program, Programs};
 use super::record::SchemaRecord;
 use super::{INTERNAL, has_data, recorded};
 use crate::actor::StoreError;
@@ -17,12 +20,8 @@ use crate::persistence::data::{StoredKind, read};
 use crate::persistence::identity;
 
 impl StoredKind {
-    /// Fails if this kind replaces another one that has data. `is_hosted` looks for a running host of a kind.
-    pub(crate) async fn check_for_orphans<F: Future<Output = Result<bool, StoreError>>>(
-        &self,
-        program: &Program,
-        is_hosted: impl Fn(String) -> F,
-    ) -> Result<(), StoreError> {
+    /// Fails if this kind replaces another one that has data.
+    pub(crate) async fn check_for_orphans(&self, program: &Program) -> Result<(), StoreError> {
         let kind = self.types.name();
         let store = self.store().await?;
         if recorded(store, kind).await?.is_some() {
@@ -37,17 +36,18 @@ impl StoredKind {
         let programs = Programs::load(store, Category::Kinds).await?;
         let current = SchemaRecord::of(self);
         for stored in others {
-            // A program that has fewer kinds, but the same system name, looks like a release that retires the others.
-            let is_left = programs.is_left_by(program, &stored)
-                || (programs.is_retired(&stored) && is_hosted(stored.clone()).await?);
-            if !is_left {
+            let Some(dropped) = programs.dropped_by(program, &stored) else {
                 continue;
-            }
+            };
             let has_same_name = crate::wire::is_same_type_name(kind, &stored);
             let is_similar = match recorded(store, &stored).await? {
                 // Grains with another type of key cannot be these.
                 Some(record) if record.key != current.key => false,
-                Some(record) => has_same_name || self.has_similar_fields(&record, &current),
+                Some(record) => {
+                    has_same_name
+                        || self.has_similar_fields(&record, &current)
+                        || (dropped == Dropped::Now && self.could_read_part(&record, &current))
+                }
                 None => has_same_name,
             };
             if is_similar && has_data(store, &stored).await? {
@@ -76,6 +76,18 @@ impl StoredKind {
             || before.iter().any(is_renamed)
             || (!before.is_empty() && !now.is_empty() && is_nested(&before, &now))
     }
+
+    /// Returns `true` if this kind would keep any of the stored data under the stored name.
+    fn could_read_part(&self, stored: &SchemaRecord, current: &SchemaRecord) -> bool {
+        let shares_a_field = !state_fields(stored).is_disjoint(&state_fields(current));
+        if self.types.embedded().is_some() {
+            return shares_a_field && !saga_fields(stored).is_disjoint(&saga_fields(current));
+        }
+        // A kind that is really new has no earlier version to convert.
+        let converts = self.types.schema().version > 1;
+        let shares_a_message = !message_fields(stored).is_disjoint(&message_fields(current));
+        shares_a_field || converts || (self.types.options().has_events && shares_a_message)
+    }
 }
 
 /// Returns `true` if the sets are equal, or one has some of the other's names and no more.
@@ -85,6 +97,14 @@ fn is_nested(first: &BTreeSet<String>, second: &BTreeSet<String>) -> bool {
 
 fn state_fields(record: &SchemaRecord) -> BTreeSet<String> {
     field_names(&record.state.fields.paths(), is_state)
+}
+
+/// Returns the fields of the events and of the other messages in the data, with their owners.
+fn message_fields(record: &SchemaRecord) -> BTreeSet<String> {
+    let paths = record.state.fields.paths().into_iter();
+    paths
+        .filter(|path| !path.starts_with("Self::") && !path.starts_with(INTERNAL))
+        .collect()
 }
 
 fn is_state(owner: &str) -> bool {

@@ -6,6 +6,9 @@
 //! The names that a node registers form a *group*, which replaces the groups of its system name that it overlaps.
 //! So a group follows a program from release to release, even if several programs have the same system name, or
 //! if programs with different system names share a kind.
+//!
+//! A name that a group loses is *retired*. That may be a removal, or only the start of a smaller binary with the
+//! same system name, so a later release can still rename it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,13 +51,22 @@ pub(crate) struct Program {
     pub(crate) homes: BTreeMap<String, BTreeSet<String>>,
 }
 
+/// When a program has stopped registering a name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Dropped {
+    /// The previous release may have registered it.
+    Now,
+    /// A release or a binary of the program has already started without it.
+    Earlier,
+}
+
 /// It is empty in a store that only version 0.1 has used.
 #[derive(Default, Clone, PartialEq, Eq)]
 pub(crate) struct Programs {
     /// The system name and the registered names of each group, in order.
     groups: Vec<(String, BTreeSet<String>)>,
-    /// The names that a program has started without.
-    retired: BTreeSet<String>,
+    /// Each name that a program has started without, after the program's system name, in order.
+    retired: Vec<(String, String)>,
     /// For each kind, the datacenters that use this store, or that were accepted as the home of its grains.
     homes: BTreeMap<String, BTreeSet<String>>,
 }
@@ -75,10 +87,10 @@ impl Programs {
         }
     }
 
-    /// Returns `true` if the previous release of `program` may have registered `name`, and this one does not.
-    pub(crate) fn is_left_by(&self, program: &Program, name: &str) -> bool {
+    /// Returns `None` if `program` registers `name`, or if the name belongs to another program.
+    pub(crate) fn dropped_by(&self, program: &Program, name: &str) -> Option<Dropped> {
         if program.names.contains(name) {
-            return false;
+            return None;
         }
         let (own, others): (Vec<_>, Vec<_>) = self
             .groups
@@ -87,18 +99,30 @@ impl Programs {
             .partition(|(system_name, _)| *system_name == program.name);
         // A program without a group of its own may have changed its system name.
         let earlier = if own.is_empty() { others } else { own };
-        if !earlier.is_empty() {
-            return earlier.iter().any(|(_, group)| group.contains(name));
+
+        let was_registered = if !earlier.is_empty() {
+            earlier.iter().any(|(_, group)| group.contains(name))
+        } else if self.has_group_with(name) {
+            let mut groups = self.groups.iter();
+            groups.any(|(system_name, group)| *system_name == program.name && group.contains(name))
+        } else {
+            !self.is_retired(name)
+        };
+        if was_registered {
+            return Some(Dropped::Now);
         }
-        if !self.has_group_with(name) {
-            return !self.retired.contains(name);
-        }
-        let mut groups = self.groups.iter();
-        groups.any(|(system_name, group)| *system_name == program.name && group.contains(name))
+
+        let is_own = |system_name: &String| {
+            *system_name == program.name || earlier.iter().any(|(it, _)| it == system_name)
+        };
+        let mut retired = self.retired.iter();
+        retired
+            .any(|(system_name, it)| it == name && is_own(system_name))
+            .then_some(Dropped::Earlier)
     }
 
-    pub(super) fn is_retired(&self, name: &str) -> bool {
-        self.retired.contains(name)
+    fn is_retired(&self, name: &str) -> bool {
+        self.retired.iter().any(|(_, it)| it == name)
     }
 
     fn has_group_with(&self, name: &str) -> bool {
@@ -107,7 +131,7 @@ impl Programs {
 
     /// Returns the datacenters that may be the home of a stored grain, or `None` if no start has recorded them.
     pub(crate) fn homes(&self, kind: &str) -> Option<BTreeSet<String>> {
-        let is_recorded = self.retired.contains(kind) || self.has_group_with(kind);
+        let is_recorded = self.is_retired(kind) || self.has_group_with(kind);
         is_recorded.then(|| self.homes.get(kind).cloned().unwrap_or_default())
     }
 
@@ -120,9 +144,13 @@ impl Programs {
         if program.is_partial {
             names.extend(earlier);
         } else {
-            self.retired.extend(earlier);
+            self.retired
+                .extend(earlier.map(|name| (program.name.clone(), name)));
         }
-        self.retired.retain(|name| !names.contains(name));
+        self.retired
+            .retain(|(system_name, name)| *system_name != program.name || !names.contains(name));
+        self.retired.sort();
+        self.retired.dedup();
         self.groups.push((program.name.clone(), names));
         self.groups.sort();
 
