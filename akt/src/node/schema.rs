@@ -49,8 +49,8 @@ impl NodeBuilder {
     ///
     /// # Errors
     /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails. It also fails if
-    /// a kind or a projection seems to be renamed, or if the types drop a field that was not migrated. Unlike a start,
-    /// it also fails if they drop a field for which the release that started last has no default.
+    /// a kind or a projection seems to be renamed, or if the types drop a field that was not migrated, or for
+    /// which the release that started last has no default.
     pub async fn check_schema(self) -> Result<Vec<UnregisteredKind>, NodeError> {
         self.check_schema_boxed().await
     }

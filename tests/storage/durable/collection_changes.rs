@@ -104,7 +104,7 @@ struct Blank {
     likes: Option<u8>,
 }
 
-release!(Plain, durable, { posts: Vec<Post>, drafts: BTreeMap<u64, Post> }, |room, count| {
+release!(Plain, durable, { posts: Vec<Post>, #[default] drafts: BTreeMap<u64, Post> }, |room, count| {
     room.posts.extend((0..count).map(|_| post()));
     room.drafts.insert(0, post())
 });

@@ -119,6 +119,7 @@ async fn pending(node: &Node) -> Vec<String> {
 #[tokio::test(start_paused = true)]
 async fn deploy_reads_and_listing_erase_nothing() {
     let store = Euros::filled(GRAINS).await;
+    Defaulted::deploy(&store).await.shutdown().await;
     let node = Cents::deploy(&store).await;
     node.grain::<Cents>(1).cents().await.unwrap();
     pass(2 * 3600).await;
@@ -289,12 +290,15 @@ async fn report_of_a_required_field_follows_the_release_that_started_last() {
     assert_eq!(Cents::problem(&store).await, "");
 
     Euros::deploy(&store).await.shutdown().await;
-    let warnings = Warnings::capture();
+    assert_refused::<Cents>(&store, report).await;
+    Defaulted::deploy(&store).await.shutdown().await;
     Cents::deploy(&store).await.shutdown().await;
-    assert!(warnings.take().contains(report));
     assert_eq!(Cents::problem(&store).await, "");
+
+    // A node of a release that has run can restart, even after an old node has.
     Euros::deploy(&store).await.shutdown().await;
     assert!(Cents::problem(&store).await.contains(report));
+    Cents::deploy(&store).await.shutdown().await;
 }
 
 #[message(part, name = "Line")]

@@ -25,6 +25,8 @@ pub enum Thing {
     Key,
     /// A field that another one replaces.
     Field,
+    /// A field without a default, which is dropped.
+    RequiredField,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -142,6 +144,10 @@ struct Cents {
 #[handlers]
 impl Cents {}
 
+counter!(Contact, grain(key = u64, name = "bank.Contact", durable), calls, fax: u64);
+counter!(ShortContact, grain(key = u64, name = "bank.Contact", durable(drop_fields("fax"))), calls);
+counter!(FixedContact, grain(key = u64, name = "bank.Contact", durable), calls, #[default] fax: u64);
+
 macro_rules! saga {
     ($name:ident, $stored:literal) => {
         #[message]
@@ -240,7 +246,7 @@ pub fn unchanged(node: NodeBuilder) -> NodeBuilder {
 }
 
 impl Thing {
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
         Self::Kind,
         Self::Package,
         Self::Reshaped,
@@ -252,6 +258,7 @@ impl Thing {
         Self::Part,
         Self::Key,
         Self::Field,
+        Self::RequiredField,
     ];
 
     /// Returns what the refusal must say, and the name that `accept_schema` needs.
@@ -271,6 +278,7 @@ impl Thing {
             ),
             Self::Key => ("has moved within the key", "bank.Seat"),
             Self::Field => ("run `akt data migrate`", "bank.Price"),
+            Self::RequiredField => ("gives it a `#[default]`", "bank.Contact"),
         }
     }
 
@@ -314,6 +322,9 @@ impl Thing {
                 (Self::Field, Form::First) => node.grain::<Euros>(),
                 (Self::Field, Form::Old) => node.grain::<Both>(),
                 (Self::Field, _) => node.grain::<Cents>(),
+                (Self::RequiredField, _) if is_old => node.grain::<Contact>(),
+                (Self::RequiredField, Form::Fixed) => node.grain::<FixedContact>(),
+                (Self::RequiredField, _) => node.grain::<ShortContact>(),
             };
         }
         if self == Self::Part {
@@ -352,6 +363,8 @@ impl Thing {
                 node.grain::<Euros>(1).add(amount).await
             }
             (Self::Field, _) => node.grain::<Both>(1).add(0).await,
+            (Self::RequiredField, Form::Fixed) => node.grain::<FixedContact>(1).add(0).await,
+            (Self::RequiredField, _) => node.grain::<Contact>(1).add(amount).await,
             (Self::Saga, _) => Ok(saga_result(node, form, amount).await),
             (Self::Task, _) => return exercise_task(node, form).await,
             (Self::Projection | Self::Part, _) => return exercise_projection(node).await,

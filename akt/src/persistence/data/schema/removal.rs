@@ -11,7 +11,6 @@ use bytes::Bytes;
 use super::record::SchemaRecord;
 use super::{Extent, MIN_CHECKED, Scan};
 use crate::actor::StoreError;
-use crate::base::text::Sanitized;
 use crate::persistence::data::{DataError, StoredEntity, StoredKind};
 use crate::persistence::identity;
 use crate::persistence::identity::field_names::owner_name;
@@ -154,10 +153,7 @@ impl Removal {
 }
 
 impl StoredKind {
-    /// Fails if a write would lose a value that was not migrated.
-    ///
-    /// A complete check also fails if the previous release requires a dropped field. A starting node only
-    /// warns of that, because no release misreads such a value: the previous one fails with an error.
+    /// Fails if a write would lose a value that was not migrated, or a field that the previous release requires.
     pub(super) async fn check_removals(
         &self,
         earlier: Option<&SchemaRecord>,
@@ -173,14 +169,10 @@ impl StoredKind {
             return Ok(());
         }
         let mut problem = self.migration_problem(earlier, &removal, extent).await?;
-        if problem.is_none() {
-            let required = removal.required_field(kind, earlier);
-            match (required, extent) {
-                (Some(required), Extent::Changes { .. }) => {
-                    tracing::warn!(kind, problem = %Sanitized(&required), "a field is dropped too early, and each write removes it");
-                }
-                (required, _) => problem = required,
-            }
+        // The start of a schema that has run may be a rollback, or a restart beside an old node.
+        let may_be_rollback = has_run && matches!(extent, Extent::Changes { .. });
+        if problem.is_none() && !may_be_rollback {
+            problem = removal.required_field(kind, earlier);
         }
         problem.map_or(Ok(()), |problem| {
             let problem = format!("`{kind}` drops a field too early: {problem}");
