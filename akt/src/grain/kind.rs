@@ -479,6 +479,7 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// A start reads stored keys for up to a second, and fails if a grain's home has become a datacenter that
     /// does not use this store. The node then reads 256 keys per second, and warns of any others.
+    /// `NodeBuilder::check_schema` reads all keys.
     #[cfg(feature = "datacenter")]
     pub fn home<S: Into<String>>(
         mut self,

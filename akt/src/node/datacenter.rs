@@ -40,6 +40,13 @@ pub(super) fn configure(
     }
 }
 
+#[cfg(feature = "persistence")]
+pub(super) fn name(config: Option<&DatacenterConfig>) -> Result<Option<String>, NodeError> {
+    let boundary = config.map(DatacenterConfig::boundary).transpose();
+    let boundary = boundary.map_err(|reason| invalid(SETTING, reason))?;
+    Ok(boundary.map(|boundary| boundary.local.to_string()))
+}
+
 pub(super) async fn start(
     config: Option<DatacenterConfig>,
     grains: &Grains,

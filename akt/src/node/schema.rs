@@ -49,8 +49,8 @@ impl NodeBuilder {
     ///
     /// # Errors
     /// Fails with [`NodeError::Store`] if the types would misread a grain, or if the store fails. It also fails if
-    /// a kind or a projection seems to be renamed, or if the types drop a field that was not migrated, or for
-    /// which the release that started last has no default.
+    /// a kind or a projection seems to be renamed, if a stored grain has a new home, or if the types drop a field
+    /// that was not migrated, or for which the release that started last has no default.
     pub async fn check_schema(self) -> Result<Vec<UnregisteredKind>, NodeError> {
         self.check_schema_boxed().await
     }
@@ -65,10 +65,14 @@ impl NodeBuilder {
                 super::environment::check()?;
                 self = self.with_store_env()?.with_accept_env()?;
             }
+            #[cfg(feature = "datacenter")]
+            let datacenter = super::datacenter::name(self.datacenter.as_ref())?;
+            #[cfg(not(feature = "datacenter"))]
+            let datacenter = None::<String>;
             let projections = std::mem::take(&mut self.projections);
             self.inspect_registrations(move |grains| {
                 Box::pin(async move {
-                    let unregistered = grains.check_all_schemas().await?;
+                    let unregistered = grains.check_all_schemas(datacenter.as_deref()).await?;
                     Definition::check_all(&projections, grains.system()).await?;
                     Ok(unregistered)
                 })

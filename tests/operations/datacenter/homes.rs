@@ -126,6 +126,10 @@ async fn changed_home_is_found_after_the_first_page() {
     }
     eu.shutdown().await;
 
+    node("eu").check_schema().await.unwrap();
+    let error = node("asia").check_schema().await.unwrap_err().to_string();
+    assert!(error.contains("whose home is now `asia`"), "{error}");
+
     // A start may not read that far in time, so the running node reads all keys.
     let _eu = start(node("asia").accept_schema("Wallet")).await;
     let is_logged = || warnings.take().contains(r#"homes={"asia"}"#);

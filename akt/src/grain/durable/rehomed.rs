@@ -1,7 +1,8 @@
 //! Finds stored grains whose home is another datacenter, as a changed `home` function leaves them.
 //!
 //! Two functions cannot be compared, so every start applies its function to the stored keys. It is refused for
-//! those that it reads in time. The running node then reads all keys slowly, and can only warn.
+//! those that it reads in time. The running node then reads all keys slowly, and can only warn. `check_schema`
+//! reads all keys before a deploy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::actor::StoreError;
 use crate::base::join::join_all;
 use crate::base::limits::STORE_TIMEOUT;
 use crate::base::panic;
-use crate::base::time;
+use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::grain::client::{Home, Links};
 use crate::grain::service::Service;
@@ -39,32 +40,41 @@ pub(super) async fn check_start(
     functions: &BTreeMap<KindId, Home>,
     kinds: &[StoredKind],
 ) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
-    let mut recorded = BTreeMap::new();
     let Some(boundary) = cluster.remote().and_then(Remote::boundary) else {
-        return Ok(recorded);
+        return Ok(BTreeMap::new());
     };
-    let local = boundary.local.to_string();
-    let system = cluster.system();
+    let deadline = time::later(time::now(), READ_TIME);
+    check_keys(cluster.system(), &boundary.local, functions, kinds, Some(deadline)).await
+}
+
+/// Like [`check_start`], for a node of the datacenter `local`. Without a deadline, it reads all keys.
+pub(super) async fn check_keys(
+    system: &ActorSystem,
+    local: &str,
+    functions: &BTreeMap<KindId, Home>,
+    kinds: &[StoredKind],
+    deadline: Option<Instant>,
+) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
     let journal = Journal::of(system);
     let store = &*journal.connect().await?.store;
 
     let programs = Programs::load(store, Category::Kinds).await?;
-    let deadline = time::later(time::now(), READ_TIME);
 
+    let mut recorded = BTreeMap::new();
     for kind in kinds {
         let name = kind.types.name();
         let mut homes = BTreeSet::new();
         if let Some(function) = functions.get(&KindId::of(name)) {
             let foreign_home = |key: &[u8]| {
                 let home = panic::catch(|| function(key)).map_err(panic::discard);
-                home.ok().flatten().filter(|home| *home != local)
+                home.ok().flatten().filter(|home| home != local)
             };
             let mut next = Some(Bytes::new());
             while let Some(from) = next {
                 let page = foreign_homes(system, &foreign_home, kind, &from).await?;
                 homes.extend(page.items);
                 next = page.next;
-                if time::now() >= deadline {
+                if deadline.is_some_and(|deadline| time::now() >= deadline) {
                     break;
                 }
             }
@@ -81,7 +91,7 @@ pub(super) async fn check_start(
             let exception = "if that datacenter has their data";
             return Err(identity::refusal(name, problem, exception));
         }
-        homes.insert(local.clone());
+        homes.insert(local.to_owned());
         recorded.insert(name.to_owned(), homes);
     }
     Ok(recorded)

@@ -171,8 +171,8 @@ impl GrainsBuilder {
         }
     }
 
-    /// Checks every grain of every role, and records nothing.
-    pub(crate) async fn check_all_schemas(&self) -> Result<Vec<UnregisteredKind>, StoreError> {
+    /// Checks every grain of every role, and records nothing. `datacenter` is the one that the node would join.
+    pub(crate) async fn check_all_schemas(&self, datacenter: Option<&str>) -> Result<Vec<UnregisteredKind>, StoreError> {
         let system = self.system();
         #[cfg(feature = "encryption")]
         schema::refuse_first_encryption(system).await?;
@@ -180,6 +180,9 @@ impl GrainsBuilder {
         kinds.extend(self.stored_kinds(&self.kinds_of_other_roles));
         let check = SchemaCheck::of(system);
         check.run(system, &kinds, Extent::Everything).await?;
+        if let Some(local) = datacenter {
+            super::rehomed::check_keys(system, local, &self.homes, &kinds, None).await?;
+        }
         let journal = Journal::of(system);
         let store = &*journal.connect().await?.store;
         schema::unregistered(store, &kinds).await
