@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{env, fs, process};
 
 use akt::integration::redb::DeliveryStore;
-use akt::pattern::delivery::{Batch, Delivery, DurableQueue, Rejection};
+use akt::pattern::delivery::{Batch, Delivery, DurableQueue, QueueError, Rejection};
 use akt::prelude::*;
 use akt::wire::Wire;
 use akt_tests::support::Warnings;
@@ -213,30 +213,86 @@ async fn store_of_charges(test: &str) -> Vec<u8> {
     zstd::encode_all(fs::read(&file.0).unwrap().as_slice(), 19).unwrap()
 }
 
-async fn assert_warns_of_another_type(file: StoreFile) {
-    let warnings = Warnings::capture();
+async fn assert_refuses_another_type(file: StoreFile) {
     let store = DeliveryStore::open(&file.0).await.unwrap();
     store.queue::<Refund>("empty").load(0).await.unwrap();
-    assert_eq!(warnings.take(), "");
 
-    let loaded = store.queue::<Refund>("full").load(0).await.unwrap();
+    // A refused load must leave nothing that lets the next one pass.
+    for _ in 0..2 {
+        let refused = store.queue::<Refund>("full").load(0).await.err();
+        let stored = "compat.Charge".into();
+        let expected = "compat.Refund".into();
+        assert_eq!(refused, Some(QueueError::OtherType { stored, expected }));
+    }
+    let loaded = store.queue::<Charge>("full").load(0).await.unwrap();
     assert_eq!(loaded.unconfirmed[0].1.cents, 5);
-    let logged = warnings.take();
-    assert!(logged.contains(r#"written_as="compat.Charge""#), "{logged}");
-    assert!(logged.contains(r#"read_as="compat.Refund""#), "{logged}");
-    store.queue::<Refund>("full").load(0).await.unwrap();
-    assert_eq!(warnings.take(), "");
+}
+
+#[message(name = "billing.Charge")]
+struct MovedCharge {
+    cents: u64,
+}
+
+#[message(name = "compat.Envelope")]
+struct Envelope<T> {
+    content: T,
+}
+
+#[message(name = "compat.Note", codec = json)]
+#[derive(serde::Serialize, serde::Deserialize)]
+struct Note {
+    text: String,
+}
+
+#[message(name = "compat.Note", codec = json)]
+#[derive(serde::Serialize, serde::Deserialize)]
+struct SignedNote {
+    text: String,
+    author: String,
+}
+
+/// Stores `message` in a new queue, and returns the number of messages that the type `New` loads.
+async fn load_as<New: Wire + Sync>(
+    store: &DeliveryStore,
+    name: &str,
+    message: impl Wire + Sync,
+) -> Result<usize, QueueError> {
+    let mut queue = store.queue(name);
+    let epoch = queue.load(0).await.unwrap().epoch;
+    let batch = Batch::new(vec![(1, Arc::new(message))], Vec::new());
+    queue.write(epoch, &batch).await.unwrap();
+    let loaded = store.queue::<New>(name).load(0).await?;
+    Ok(loaded.unconfirmed.len())
 }
 
 #[tokio::test]
-async fn only_another_wire_name_causes_a_warning() {
-    let file = StoreFile::decompress("new-types", &store_of_charges("new").await);
-    let warnings = Warnings::capture();
+async fn queue_with_messages_loads_only_with_a_version_of_their_type() {
+    let file = StoreFile::new("type-changes");
     let store = DeliveryStore::open(&file.0).await.unwrap();
-    store.queue::<NotedCharge>("full").load(0).await.unwrap();
-    assert_eq!(warnings.take(), "");
-    drop(store);
-    assert_warns_of_another_type(file).await;
+    let charge = || Charge { cents: 5 };
+    for loaded in [
+        load_as::<NotedCharge>(&store, "field", charge()).await,
+        load_as::<MovedCharge>(&store, "package", charge()).await,
+        load_as::<Option<Charge>>(&store, "option", charge()).await,
+        load_as::<u64>(&store, "number", 5_u32).await,
+    ] {
+        assert_eq!(loaded, Ok(1));
+    }
+
+    let envelope = Envelope { content: charge() };
+    for loaded in [
+        load_as::<Refund>(&store, "name", charge()).await,
+        load_as::<Vec<Refund>>(&store, "list", vec![charge()]).await,
+        load_as::<Envelope<Refund>>(&store, "argument", envelope).await,
+    ] {
+        let is_refused = matches!(loaded, Err(QueueError::OtherType { .. }));
+        assert!(is_refused, "{loaded:?}");
+    }
+
+    let text = "a".to_owned();
+    let loaded = load_as::<SignedNote>(&store, "codec", Note { text }).await;
+    let is_refused = matches!(loaded, Err(QueueError::Incompatible { .. }));
+    assert!(is_refused, "{loaded:?}");
 }
 
 /// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
@@ -247,7 +303,7 @@ async fn types_golden_file_loads() {
         fs::write(&golden, store_of_charges("golden").await).unwrap();
     }
     let file = StoreFile::decompress("golden-types", &fs::read(golden).unwrap());
-    assert_warns_of_another_type(file).await;
+    assert_refuses_another_type(file).await;
 }
 
 fn rejection() -> Rejection {

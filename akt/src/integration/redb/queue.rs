@@ -1,6 +1,7 @@
 //! A queue stored in four redb tables: heads, messages, rejected messages and types. Each load or
 //! write is one transaction.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use crate::integration::redb::record::{FORMAT_2, Record};
 use crate::integration::redb::rejected::RejectedTable;
 use crate::integration::redb::store::{SharedDatabase, blocking, failed};
 use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError};
-use crate::wire::{AlignedBuffer, EncodeError, Wire, fingerprint};
+use crate::wire::{AlignedBuffer, EncodeError, Wire, WireType, fingerprint, has_codec, is_same_type_name};
 
 /// Maps a queue name to its log ID, epoch, next sequence number and format tag.
 ///
@@ -51,22 +52,19 @@ impl<M: Wire + Sync> DurableQueue<M> for FileQueue<M> {
         let name = Arc::clone(&self.name);
         let load_and_record = move |transaction: &WriteTransaction| {
             let loaded = load::<M>(transaction, &name, at_least)?;
-            let replaced = record_type(transaction, &name, &full_wire_name::<M>())?;
-            Ok::<_, QueueError>((loaded, replaced))
+            let expected = full_wire_name::<M>();
+            let has_messages = !loaded.unconfirmed.is_empty() || !loaded.rejected.is_empty();
+            match record_type(transaction, &name, &expected)? {
+                Some(stored) if has_messages && is_another_type::<M>(&expected, &stored) => {
+                    Err(QueueError::OtherType {
+                        stored: stored.into(),
+                        expected: expected.into(),
+                    })
+                }
+                _ => Ok(loaded),
+            }
         };
-        let (loaded, replaced) = blocking(move || database.transact(load_and_record)).await?;
-        // The type may only have been renamed, so this is not an error.
-        if let Some(written_as) = replaced.filter(|_| !loaded.unconfirmed.is_empty()) {
-            tracing::warn!(
-                queue = &*self.name,
-                written_as,
-                read_as = full_wire_name::<M>(),
-                messages = loaded.unconfirmed.len(),
-                "durable queue holds messages of another type; unless the type was renamed, \
-                 give each type its own queue name"
-            );
-        }
-        Ok(loaded)
+        blocking(move || database.transact(load_and_record)).await
     }
 
     /// Serializes the message an extra time, so that an unreadable message is rejected before it
@@ -121,6 +119,29 @@ fn record_type(
     Ok(previous.filter(|previous| previous != message_type))
 }
 
+/// Returns `true` if `expected`, the wire name of `M`, names a message that `stored` does not.
+///
+/// A package can be renamed, and a number or a container can change, as they can within a message.
+fn is_another_type<M: Wire>(expected: &str, stored: &str) -> bool {
+    let mut pending = vec![WireType::of::<M>()];
+    let mut seen = BTreeSet::new();
+    while let Some(ty) = pending.pop() {
+        let outline = ty.outline();
+        if outline.is_message && !seen.insert(ty.rust_name) {
+            continue;
+        }
+        let is_in = |full_name: &str| {
+            let mut names = full_name.split(['<', '>', ',']);
+            names.any(|name| is_same_type_name(name.trim(), &outline.name))
+        };
+        if (outline.is_message || outline.is_coded) && is_in(expected) && !is_in(stored) {
+            return true;
+        }
+        pending.extend(outline.parts);
+    }
+    false
+}
+
 fn head(heads: &Heads<'_>, name: &str) -> Result<Option<(u64, u64, u64, u64)>, QueueError> {
     Ok(heads.get(name).map_err(failed)?.map(|head| head.value()))
 }
@@ -147,6 +168,8 @@ fn messages<M: Wire + Sync>(
         let ours = fingerprint::<M>();
         let theirs = record.fingerprint;
         let decoded = record.decode::<M>();
+        // A fingerprint does not cover the inside of a codec.
+        let is_same_type = ours == theirs && !(has_codec::<M>() && record.was_readable());
         if format != FORMAT_2 {
             // A message that cannot be converted keeps its payload.
             let message = decoded.as_ref().ok();
@@ -156,7 +179,7 @@ fn messages<M: Wire + Sync>(
         match decoded {
             Ok(message) => found.push((seq, Arc::new(message))),
             // The type that wrote it cannot read it, so failing would block the queue permanently.
-            Err(error) if ours == theirs => unreadable.push((seq, Arc::from(error.to_string()))),
+            Err(error) if is_same_type => unreadable.push((seq, Arc::from(error.to_string()))),
             // Another version of the type can read it, so skipping it would reorder messages.
             Err(error) => {
                 tracing::error!(queue = name, seq, error = %Sanitized(&error), "incompatible message in durable queue");

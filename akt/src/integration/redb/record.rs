@@ -62,6 +62,11 @@ impl<'a> Record<'a> {
         })
     }
 
+    /// Returns `true` if the program that wrote the message has verified that it can decode it.
+    pub(super) fn was_readable(&self) -> bool {
+        matches!(self.encoding, Encoding::Named)
+    }
+
     /// Fails if the message sets a field that `M` lacks, since it would be delivered without that field.
     pub(super) fn decode<M: Wire>(&self) -> Result<M, DecodeError> {
         let search = SkippedSetField::search_with_codecs(crate::wire::WireType::of::<M>());

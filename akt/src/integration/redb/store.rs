@@ -89,9 +89,8 @@ impl DeliveryStore {
         }
     }
 
-    /// Returns the queue with this name. Use each name only with versions of one message type:
-    /// stored messages are matched by their fields, not by the name of their type. Loading logs a
-    /// warning if the queue has messages and the wire name of its type has changed.
+    /// Returns the queue with this name. Loading fails with [`QueueError::OtherType`] if the queue
+    /// has messages of a type whose wire name differs in more than its package.
     ///
     /// Handles with the same name refer to the same queue, and only the one loaded most recently
     /// may write.

@@ -147,6 +147,17 @@ pub enum QueueError {
         /// Fingerprint of the type that was stored.
         theirs: u64,
     },
+    /// The queue has messages of a type with another name, which would be delivered as this type. Not retried.
+    #[error(
+        "the queue has messages of `{stored}`, not `{expected}`; give each type its own queue, \
+         or keep the name of a renamed type with `#[message(name = ..)]`"
+    )]
+    OtherType {
+        /// The wire name of the type that was stored.
+        stored: Arc<str>,
+        /// The wire name of the expected type.
+        expected: Arc<str>,
+    },
     /// A message could not be serialized. Not retried.
     #[error("failed to serialize message for storage: {0}")]
     Encode(#[from] EncodeError),
