@@ -408,6 +408,13 @@ impl GrainsBuilder {
         self.cluster.system()
     }
 
+    /// Returns the hosted kinds that projections can read.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn kinds_with_events(&self) -> Vec<&'static str> {
+        let kinds = self.kinds.iter().filter(|kind| kind.is_by_slice);
+        kinds.map(|kind| kind.name().text).collect()
+    }
+
     /// Opens the store if a kind is durable, and checks that its other hosts use the same one
     /// and that its types match the stored data. Then prepares its indexes.
     #[cfg(feature = "persistence")]

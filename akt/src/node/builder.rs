@@ -363,6 +363,8 @@ impl NodeBuilder {
                 #[cfg(feature = "persistence")]
                 let projections =
                     Definition::register_all(self.projections, &cluster, Added::AtStart).await?;
+                #[cfg(feature = "persistence")]
+                crate::projection::report_dropped(&cluster, grains.kinds_with_events());
                 #[cfg(any(feature = "crdt", feature = "pubsub"))]
                 let grains = self.replication.start_before(grains, &cluster).await?;
                 #[cfg(not(any(feature = "crdt", feature = "pubsub")))]

@@ -52,6 +52,7 @@ pub use handler::{SkippedEvent, Transaction};
 pub(crate) use identity::Added;
 pub use publish::{BrokerMessage, Payload, PublishError, Publisher};
 pub use query::{EventStream, Offset};
+pub(crate) use renamed::report_dropped;
 #[cfg(feature = "metrics")]
 pub(crate) use service::{Stats, stats};
 pub use status::{LastError, State, Status};

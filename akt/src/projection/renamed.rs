@@ -1,6 +1,7 @@
-//! Reports stored projections that no member runs, as a rename leaves them.
+//! Reports stored projections that no member runs, as a release leaves them that drops one.
+//!
+//! Their offsets stay until an operator removes them. A rollback or another program may still need their events.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::Projections;
@@ -8,7 +9,9 @@ use super::record::Record;
 use crate::actor::StoreError;
 use crate::base::time;
 use crate::cluster::Cluster;
+use crate::dispatch::task;
 use crate::persistence::Store;
+use crate::persistence::journal::Journal;
 
 /// Gives the nodes that run other projections time to start.
 const START_DELAY: Duration = Duration::from_secs(600);
@@ -16,11 +19,28 @@ const START_DELAY: Duration = Duration::from_secs(600);
 /// Gives a projection's only runner time to restart.
 const CONFIRMATION_DELAY: Duration = Duration::from_secs(120);
 
-/// Logs at most one warning for each projection of `kind`.
-pub(super) async fn check(cluster: Cluster, store: Arc<dyn Store>, kind: &'static str) {
+/// Checks the kinds that a node hosts, because a program may have dropped all of their projections.
+pub(crate) fn report_dropped(cluster: &Cluster, kinds: Vec<&'static str>) {
+    if kinds.is_empty() {
+        return;
+    }
+    let system = cluster.system();
+    let shutdown = system.shutting_down();
+    let check = check(cluster.clone(), kinds);
+    task::spawn_on(system.runtime(), async move {
+        tokio::select! {
+            biased;
+            () = shutdown => {}
+            () = check => {}
+        }
+    });
+}
+
+/// Logs at most one warning for each projection of the `kinds`.
+pub(super) async fn check(cluster: Cluster, kinds: Vec<&'static str>) {
     loop {
         time::sleep(START_DELAY).await;
-        match abandoned(&cluster, &*store, kind).await {
+        match abandoned(&cluster, &kinds).await {
             // A node that is cut off from the others cannot tell which runners are live.
             Ok(_) if cluster.is_minority() => {}
             Ok(records) => return report(&cluster, &records),
@@ -35,7 +55,7 @@ pub(super) async fn check(cluster: Cluster, store: Arc<dyn Store>, kind: &'stati
 fn report(cluster: &Cluster, records: &[Record]) {
     let system = cluster.system();
     for record in records {
-        // Each of the system's own projections runs the check.
+        // The node runs the check, and so does each of its projections.
         if system.is_first_warning("abandoned projection", &record.name) {
             tracing::warn!(
                 projection = ?record.name,
@@ -48,17 +68,15 @@ fn report(cluster: &Cluster, records: &[Record]) {
 }
 
 /// Returns the projections that stay without a runner, and do not change meanwhile.
-async fn abandoned(
-    cluster: &Cluster,
-    store: &dyn Store,
-    kind: &str,
-) -> Result<Vec<Record>, StoreError> {
-    let earlier = without_runner(cluster, store, kind).await?;
+async fn abandoned(cluster: &Cluster, kinds: &[&str]) -> Result<Vec<Record>, StoreError> {
+    let journal = Journal::of(cluster.system());
+    let store = &*journal.connect().await?.store;
+    let earlier = without_runner(cluster, store, kinds).await?;
     if earlier.is_empty() {
         return Ok(earlier);
     }
     time::sleep(CONFIRMATION_DELAY).await;
-    let mut records = without_runner(cluster, store, kind).await?;
+    let mut records = without_runner(cluster, store, kinds).await?;
     records.retain(|new| {
         earlier.iter().any(|old| {
             old.name == new.name && old.version == new.version && old.offsets == new.offsets
@@ -70,10 +88,10 @@ async fn abandoned(
 async fn without_runner(
     cluster: &Cluster,
     store: &dyn Store,
-    kind: &str,
+    kinds: &[&str],
 ) -> Result<Vec<Record>, StoreError> {
     let mut records = Record::load(store, None).await?;
     let projections = Projections::of(cluster);
-    records.retain(|record| record.kind == kind && projections.runners(record).is_empty());
+    records.retain(|record| kinds.contains(&&*record.kind) && projections.runners(record).is_empty());
     Ok(records)
 }

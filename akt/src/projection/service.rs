@@ -352,7 +352,7 @@ impl Registered {
         let backfills =
             Backfiller::run(Arc::clone(&runner.definition), system.clone(), assigned).boxed();
         let runner = Origin::Service.around(runner.run().boxed());
-        let renames = renamed::check(cluster.clone(), Arc::clone(&store), kind).boxed();
+        let renames = renamed::check(cluster.clone(), vec![kind]).boxed();
         let journal = Journal::of(system);
         let task = task::spawn_on(system.runtime(), async move {
             tokio::select! {

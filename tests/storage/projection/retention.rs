@@ -98,6 +98,18 @@ async fn projection_without_a_runner_is_reported_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn only_projection_of_a_program_can_be_dropped_and_is_reported() {
+    let store = MemoryStore::new();
+    let old = Projection::new("old", accounts(), |_, _| async { Ok(()) });
+    start(store.clone(), old).await.0.shutdown().await;
+    let warnings = Warnings::capture();
+    let _node = builder(store).start().await.unwrap();
+    pass(secs(800)).await;
+    let logged = warnings.take();
+    assert_eq!(logged.matches("no member runs").count(), 1, "{logged}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn encrypted_events_are_read_unless_their_entity_was_erased() {
     use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 

@@ -250,9 +250,14 @@ async fn problems(state: &State) -> ApiResult<Vec<Value>> {
     let all = time::within(ADMIN_QUERY_TIMEOUT, projections.list()).await;
     let all = all.ok_or_else(|| ApiError::unavailable("the store did not respond in time"))?;
     for status in all.map_err(ApiError::unavailable)? {
-        use projection::State::{Halted, Retrying, Stalled};
-        if matches!(status.state, Halted | Retrying | Stalled) {
+        use projection::State::{Halted, Retrying, Stalled, Stopped};
+        let is_left_behind = status.state == Stopped && status.lag > 0;
+        if is_left_behind || matches!(status.state, Halted | Retrying | Stalled) {
             let text = match &status.last_error {
+                _ if is_left_behind => format!(
+                    "No member runs the projection, and the store keeps its {} unread events; run it or remove it",
+                    status.lag
+                ),
                 Some(error) if status.state != Stalled => error.message.clone(),
                 _ => format!("The projection has {} unread events", status.lag),
             };
