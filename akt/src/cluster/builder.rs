@@ -92,6 +92,11 @@ impl ClusterBuilder {
         self
     }
 
+    #[cfg(feature = "persistence")]
+    pub(crate) fn data_dir_path(&self) -> Option<PathBuf> {
+        self.data_dir.clone()
+    }
+
     /// Sets the node's roles, which restrict where grains and actors are placed.
     pub fn roles(mut self, roles: impl IntoIterator<Item: ToString>) -> Self {
         let metadata = Arc::make_mut(&mut self.settings.metadata);

@@ -321,6 +321,14 @@ impl NodeBuilder {
         if let Some(timeout) = self.settings.shutdown_timeout {
             self.system = self.system.shutdown_timeout(timeout);
         }
+        #[cfg(feature = "persistence")]
+        {
+            use crate::persistence::default_file::DataDirectory;
+            let from_env = self.settings.data_dir.clone().map(Into::into);
+            if let Some(path) = from_env.or_else(|| self.cluster.data_dir_path()) {
+                self.system = self.system.extension(DataDirectory(path));
+            }
+        }
         #[cfg(feature = "datacenter")]
         {
             let config = self.datacenter.as_ref();

@@ -44,6 +44,7 @@ pub mod backup;
 pub(crate) mod collections;
 #[cfg(feature = "cluster")]
 pub mod data;
+pub(crate) mod default_file;
 #[cfg(feature = "encryption")]
 pub mod encryption;
 pub(crate) mod entity;

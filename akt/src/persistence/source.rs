@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures_core::future::BoxFuture;
 
+use super::default_file::DefaultFile;
 use super::{MemoryStore, Store, StoreError, StoreErrorKind};
 use crate::system::{ActorSystem, ActorSystemBuilder};
 
@@ -26,10 +27,7 @@ pub struct StoreSource(Source);
 #[derive(Clone)]
 enum Source {
     Url(String),
-    /// The path of an SQLite file. Unlike in a URL, its percent signs are literal.
-    File(
-        #[cfg_attr(not(feature = "sqlite"), allow(dead_code, reason = "cannot be opened"))] String,
-    ),
+    File(DefaultFile),
     Open(Arc<dyn Store>),
     /// `AKT_STORE` is set, but the program's store must not be replaced.
     RefusedOverride,
@@ -54,13 +52,8 @@ fn is_in_memory(url: &str) -> bool {
 
 impl StoreSource {
     /// Returns the store of a system that configures none.
-    pub(super) fn default_for(system: &str) -> Self {
-        let escape = |byte: u8| match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' => char::from(byte).to_string(),
-            _ => format!("%{byte:02X}"),
-        };
-        let name: String = system.bytes().map(escape).collect();
-        Self(Source::File(format!("akt-data/{name}.db")))
+    pub(super) fn default_for(system: &ActorSystem) -> Self {
+        Self(Source::File(DefaultFile::of(system)))
     }
 
     /// Returns the store of `system` if `AKT_STORE` is `url`.
@@ -91,10 +84,10 @@ impl StoreSource {
     /// Describes the store of `system` for a log, without credentials.
     pub(crate) fn describe(system: &ActorSystem) -> String {
         let configured = system.extension::<Self>();
-        let default = Self::default_for(system.name());
+        let default = Self::default_for(system);
         match &configured.as_deref().unwrap_or(&default).0 {
             Source::Url(url) => redact(url.trim()),
-            Source::File(path) => format!("sqlite:{path} (default)"),
+            Source::File(file) => format!("sqlite:{} (default)", file.path),
             Source::Open(_) => "opened by the application".to_owned(),
             Source::RefusedOverride => "in conflict with AKT_STORE".to_owned(),
         }
@@ -128,7 +121,10 @@ impl StoreSource {
                 Source::RefusedOverride => return Err(refused_override()),
                 Source::Url(url) => url.trim(),
                 #[cfg(feature = "sqlite")]
-                Source::File(path) => return Ok(Arc::new(super::SqliteStore::open(path).await?)),
+                Source::File(file) => {
+                    file.check_location()?;
+                    return Ok(Arc::new(super::SqliteStore::open(&file.path).await?));
+                }
                 #[cfg(not(feature = "sqlite"))]
                 Source::File(_) => "sqlite:",
             };
@@ -213,7 +209,8 @@ impl fmt::Debug for StoreSource {
 impl ActorSystemBuilder {
     /// Sets the store of durable actors and grains, which is opened on first use.
     ///
-    /// The default is the SQLite file `akt-data/<system name>.db` in the working directory.
+    /// The default is the SQLite file `akt-data/<system name>.db` in the working directory. It is not created if a
+    /// parent directory has that file.
     ///
     /// ```
     /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;

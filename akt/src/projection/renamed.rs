@@ -92,6 +92,7 @@ async fn without_runner(
 ) -> Result<Vec<Record>, StoreError> {
     let mut records = Record::load(store, None).await?;
     let projections = Projections::of(cluster);
-    records.retain(|record| kinds.contains(&&*record.kind) && projections.runners(record).is_empty());
+    records
+        .retain(|record| kinds.contains(&&*record.kind) && projections.runners(record).is_empty());
     Ok(records)
 }

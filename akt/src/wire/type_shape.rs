@@ -244,7 +244,9 @@ fn is_narrower(own: &ShapePart, sent: &ShapePart) -> bool {
     match (own.form, sent.form) {
         (Form::Optional | Form::Other, _) => false,
         (_, Form::Optional) => true,
-        (Form::Integer, Form::Integer) => !Integers::of(&own.name).includes(Integers::of(&sent.name)),
+        (Form::Integer, Form::Integer) => {
+            !Integers::of(&own.name).includes(Integers::of(&sent.name))
+        }
         (Form::Float, Form::Float) => own.name == "f32" && sent.name == "f64",
         (Form::List, Form::List) => own.name.starts_with(ARRAY) && own.name != sent.name,
         _ => false,

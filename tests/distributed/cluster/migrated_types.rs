@@ -330,7 +330,10 @@ async fn rollback_keeps_the_values_that_fit_and_reports_the_others() {
     let logged = warnings.take();
     let mut reports = logged.lines().filter(|it| it.contains("failed to migrate"));
     let path = format!("/Meter/{too_large}");
-    assert!(reports.next().is_some_and(|it| it.contains(&path)), "{logged}");
+    assert!(
+        reports.next().is_some_and(|it| it.contains(&path)),
+        "{logged}"
+    );
     assert_eq!(reports.next(), None);
     rolled_back.shutdown().await;
 }

@@ -14,6 +14,7 @@ mod collection_upgrades;
 mod collections;
 mod concurrent_commits;
 mod data;
+mod default_store;
 mod deleted_mailboxes;
 mod deletion;
 mod discards;

@@ -44,7 +44,14 @@ pub(super) async fn check_start(
         return Ok(BTreeMap::new());
     };
     let deadline = time::later(time::now(), READ_TIME);
-    check_keys(cluster.system(), &boundary.local, functions, kinds, Some(deadline)).await
+    check_keys(
+        cluster.system(),
+        &boundary.local,
+        functions,
+        kinds,
+        Some(deadline),
+    )
+    .await
 }
 
 /// Like [`check_start`], for a node of the datacenter `local`. Without a deadline, it reads all keys.

@@ -172,7 +172,10 @@ impl GrainsBuilder {
     }
 
     /// Checks every grain of every role, and records nothing. `datacenter` is the one that the node would join.
-    pub(crate) async fn check_all_schemas(&self, datacenter: Option<&str>) -> Result<Vec<UnregisteredKind>, StoreError> {
+    pub(crate) async fn check_all_schemas(
+        &self,
+        datacenter: Option<&str>,
+    ) -> Result<Vec<UnregisteredKind>, StoreError> {
         let system = self.system();
         #[cfg(feature = "encryption")]
         schema::refuse_first_encryption(system).await?;

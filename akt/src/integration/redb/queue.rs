@@ -15,7 +15,9 @@ use crate::integration::redb::record::{FORMAT_2, Record};
 use crate::integration::redb::rejected::RejectedTable;
 use crate::integration::redb::store::{SharedDatabase, blocking, failed};
 use crate::pattern::delivery::{Batch, DurableQueue, Loaded, QueueError};
-use crate::wire::{AlignedBuffer, EncodeError, Wire, WireType, fingerprint, has_codec, is_same_type_name};
+use crate::wire::{
+    AlignedBuffer, EncodeError, Wire, WireType, fingerprint, has_codec, is_same_type_name,
+};
 
 /// Maps a queue name to its log ID, epoch, next sequence number and format tag.
 ///

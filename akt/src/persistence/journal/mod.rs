@@ -183,7 +183,7 @@ impl Journal {
         system.extension().unwrap_or_else(|| {
             let source = match system.extension::<StoreSource>() {
                 Some(source) => StoreSource::clone(&source),
-                None => StoreSource::default_for(system.name()),
+                None => StoreSource::default_for(system),
             };
             #[cfg(feature = "encryption")]
             let encryption = system.extension();

@@ -49,7 +49,10 @@ struct Deploys {
 
 /// A key and a field belong to a kind, so a program cannot have two of them side by side.
 fn has_own_name(thing: Thing) -> bool {
-    !matches!(thing, Thing::Key | Thing::Field | Thing::RequiredField | Thing::ActorField)
+    !matches!(
+        thing,
+        Thing::Key | Thing::Field | Thing::RequiredField | Thing::ActorField
+    )
 }
 
 /// A task's type must stay registered while a task is stored.

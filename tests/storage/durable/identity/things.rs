@@ -145,7 +145,15 @@ struct Cents {
 impl Cents {}
 
 counter!(Contact, grain(key = u64, name = "bank.Contact", durable), calls, fax: u64);
-counter!(ShortContact, grain(key = u64, name = "bank.Contact", durable(drop_fields("fax"))), calls);
+counter!(
+    ShortContact,
+    grain(
+        key = u64,
+        name = "bank.Contact",
+        durable(drop_fields("fax"))
+    ),
+    calls
+);
 counter!(FixedContact, grain(key = u64, name = "bank.Contact", durable), calls, #[default] fax: u64);
 
 macro_rules! saga {

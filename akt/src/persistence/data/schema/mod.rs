@@ -406,7 +406,7 @@ pub(crate) async fn refuse_first_encryption(
         return Ok(());
     }
     let source = system.extension::<StoreSource>();
-    let source = source.unwrap_or_else(|| StoreSource::default_for(system.name()).into());
+    let source = source.unwrap_or_else(|| StoreSource::default_for(system).into());
     let store = read(source.open()).await?;
     let marker = EntityId::new(ENCRYPTION_KIND, Bytes::new());
     if read(listing::first(&*store, &marker, 1)).await?.is_empty() {
