@@ -177,6 +177,31 @@ fn late_reply_after_timeout_is_harmless() {
     });
 }
 
+/// A thread keeps the timer of an answered ask, which may be due before or after the next deadline.
+#[test]
+fn timeout_does_not_depend_on_the_previous_ask() {
+    const SHORT: Duration = Duration::from_millis(5);
+    const MEDIUM: Duration = Duration::from_millis(80);
+    const LONG: Duration = Duration::from_secs(3600);
+
+    on_every_runtime(|system| async move {
+        let quick = system.spawn(answers().0).await.unwrap();
+        let (actor, latch, _) = answers();
+        let blocked = system.spawn(actor).await.unwrap();
+        let caller = task(async move {
+            for (previous, limit) in [(LONG, SHORT), (LONG, MEDIUM), (SHORT, MEDIUM)] {
+                let _ = quick.double(1).timeout(previous).await;
+                let start = tokio::time::Instant::now();
+                let outcome = blocked.double_late(1).timeout(limit).await;
+                assert_eq!(outcome, Err(AskError::Timeout));
+                assert!(start.elapsed() >= limit, "{limit:?} after {previous:?}");
+            }
+            latch.open(3);
+        });
+        caller.await;
+    });
+}
+
 #[test]
 fn a_call_with_a_timeout_sends_nothing_before_it_is_awaited() {
     in_virtual_time(|system| async move {

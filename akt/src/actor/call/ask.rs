@@ -315,7 +315,8 @@ impl<T, E> Ask<T, E> {
         if polled.is_pending() {
             return self.waits(cx);
         }
-        self.state.recycle_timer();
+        #[cfg(not(akt_shuttle))]
+        self.state.recycle_timer(cx);
         self.state.forget();
         polled
     }
@@ -442,7 +443,7 @@ impl<T, E> Future for TimedAsk<T, E> {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         if let Poll::Ready(answer) = Pin::new(&mut self.ask).poll(cx) {
             #[cfg(not(akt_shuttle))]
-            self.deadline.recycle();
+            self.deadline.recycle(cx);
             return Poll::Ready(answer);
         }
         ready!(self.deadline.poll(cx));

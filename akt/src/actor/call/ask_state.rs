@@ -200,11 +200,11 @@ impl AskState {
         self.limit().map_or(Poll::Pending, |limit| limit.poll(cx))
     }
 
+    #[cfg(not(akt_shuttle))]
     #[inline]
-    pub(super) fn recycle_timer(&mut self) {
-        #[cfg(not(akt_shuttle))]
+    pub(super) fn recycle_timer(&mut self, cx: &Context<'_>) {
         if let Some(limit) = self.limit() {
-            limit.recycle();
+            limit.recycle(cx);
         }
     }
 
