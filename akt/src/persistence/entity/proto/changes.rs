@@ -1,6 +1,8 @@
 //! The changes of one or more steps, merged into one write.
 
 use std::collections::BTreeMap;
+use std::ops::{Deref, DerefMut};
+use std::sync::LazyLock;
 
 use bytes::Bytes;
 
@@ -14,9 +16,13 @@ use crate::persistence::store::{IndexChange, Record, RecordId, Snapshot, Write};
 /// Counted per event or record, so that the size limit also bounds their number.
 const OVERHEAD: usize = 64;
 
+/// The first change allocates the contents, so a step that changes nothing has little to move or drop.
+#[derive(Default, Clone)]
+pub(crate) struct Changes(Option<Box<Contents>>);
+
 #[derive(Default, Clone)]
 #[cfg_attr(test, derive(Hash))]
-pub(crate) struct Changes {
+pub(crate) struct Contents {
     snapshot: Option<Snapshot>,
     events: Vec<Bytes>,
     delete_events_to: EventNumber,
@@ -33,6 +39,31 @@ pub(crate) struct Changes {
     depends_on: Vec<RecordId>,
     /// The size of the events and records. Snapshots replace each other, so they are not counted.
     bytes: usize,
+}
+
+impl Deref for Changes {
+    type Target = Contents;
+
+    #[inline]
+    fn deref(&self) -> &Contents {
+        static NONE: LazyLock<Contents> = LazyLock::new(Contents::default);
+        self.0.as_deref().unwrap_or_else(|| &NONE)
+    }
+}
+
+impl DerefMut for Changes {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut Contents {
+        self.0.get_or_insert_default()
+    }
+}
+
+/// For the model check, to which empty contents are the same as none.
+#[cfg(test)]
+impl std::hash::Hash for Changes {
+    fn hash<H: std::hash::Hasher>(&self, hasher: &mut H) {
+        (**self).hash(hasher);
+    }
 }
 
 impl Changes {
@@ -156,11 +187,14 @@ impl Changes {
     /// Applies the changes to a due record from the store, and settles the reminder of that name.
     /// Returns `None` if they have handled, canceled or replaced it.
     pub(crate) fn still_due(&mut self, stored: Record) -> Option<Record> {
-        let Some(staged) = self.records.get_mut(&stored.name) else {
-            let is_canceled = self.cancels_reminders && is_reminder(&stored);
+        let Some(contents) = &mut self.0 else {
+            return Some(stored);
+        };
+        let Some(staged) = contents.records.get_mut(&stored.name) else {
+            let is_canceled = contents.cancels_reminders && is_reminder(&stored);
             return (!is_canceled).then_some(stored);
         };
-        let keeps_tick = self.unsettled.remove(&stored.name)?;
+        let keeps_tick = contents.unsettled.remove(&stored.name)?;
         let merged = keeps_tick.merge(&stored, staged.as_ref()?);
         staged.take_if(|new| has_ended(new));
         let record = merged?;
@@ -185,13 +219,16 @@ impl Changes {
     }
 
     pub(crate) fn append(&mut self, later: Self) {
+        let Some(later) = later.0 else {
+            return;
+        };
         // Most steps have a write to themselves.
         if self.is_empty() && self.depends_on.is_empty() {
             debug_assert!(
                 self.required.is_empty() && self.indexes.is_empty(),
                 "these come only with other changes"
             );
-            *self = later;
+            self.0 = Some(later);
             return;
         }
         if later.cancels_reminders {
@@ -222,12 +259,13 @@ impl Changes {
         mut write: Box<Write>,
         last_step: StepNumber,
     ) -> Submission {
-        write.snapshot = self.snapshot;
-        write.events = self.events;
-        write.delete_events_to = self.delete_events_to.get();
-        write.require = self.required;
-        write.depends_on = self.depends_on;
-        for (name, record) in self.records {
+        let contents = *self.0.unwrap_or_default();
+        write.snapshot = contents.snapshot;
+        write.events = contents.events;
+        write.delete_events_to = contents.delete_events_to.get();
+        write.require = contents.required;
+        write.depends_on = contents.depends_on;
+        for (name, record) in contents.records {
             match record {
                 Some(record) => write.put.push(record),
                 None => write.delete.push(name),
@@ -236,9 +274,9 @@ impl Changes {
         Submission {
             write,
             last_step,
-            indexes: self.indexes,
-            unsettled: self.unsettled,
-            cancels_reminders: self.cancels_reminders,
+            indexes: contents.indexes,
+            unsettled: contents.unsettled,
+            cancels_reminders: contents.cancels_reminders,
         }
     }
 }
