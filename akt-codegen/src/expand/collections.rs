@@ -45,6 +45,18 @@ pub(crate) fn list(model: &Message) -> TokenStream {
     }
 }
 
+/// Generates the statements that tell a `StoredSchema` how an undo restores each field.
+pub(crate) fn undo_annotations(model: &Message) -> TokenStream {
+    let import = import(model);
+    let fields = model.fields().into_iter().map(|field| {
+        let conditions = &field.conditions;
+        let name = &field.name;
+        let probe = probe(model, field);
+        quote!(#conditions __schema.annotate_undo(#name, #probe::IS_CLONE, #probe::IS_COLLECTION);)
+    });
+    quote!(#import #(#fields)*)
+}
+
 /// Generates the statements that set `has_collections`, and refuse collections that cannot work.
 pub(crate) fn options(durable: &Durable) -> TokenStream {
     let model = &durable.state;

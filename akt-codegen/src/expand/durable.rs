@@ -28,6 +28,8 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     let stored = head(quote!(StoredState));
     let marker = head(quote!(Durable));
     let fields = named::stored_fields(&durable.state);
+    let undo = named::undo_functions(&durable.state);
+    let undo_schema = super::collections::undo_annotations(&durable.state);
     let options = options(durable);
     let is_grain = matches!(model.kind, Kind::Grain { .. });
     let index_options = is_grain.then(|| index::options(akt, &durable.indexes));
@@ -54,7 +56,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     }).unzip();
     Some(quote! {
         #akt::with_persistence! {
-            #stored { #fields #replay #index_value }
+            #stored { #fields #undo #replay #index_value }
 
             #marker {
                 const OPTIONS: #akt::DurableOptions = {
@@ -68,6 +70,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
                 fn describe_stored(__schema: &mut #akt::StoredSchema) {
                     #key_schema
                     #state_schema
+                    #undo_schema
                     #event_schema
                 }
             }

@@ -12,6 +12,8 @@ pub use akt_macros::{actor, for_derives, grain, implement, join_parts, message};
 pub use rkyv;
 
 pub use crate::actor::step::may_change_cache;
+#[cfg(feature = "persistence")]
+pub use crate::actor::step::saved_fields::{FieldClones, SavedFields};
 pub use crate::actor::{
     Accepts, Actor, ActorRef, ActorSpec, AddHandlerAttributeToTheMethod, Answering, BehaviorState,
     Call, CallInfo, CallTheHandlerByItsName, CloneProbe, Codec, ContextOf, Contract, ContractRef,

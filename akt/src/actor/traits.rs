@@ -124,6 +124,10 @@ pub trait Protocol: Sized + 'static {
     #[doc(hidden)]
     const NEEDS_ABORT_HOOK: bool = false;
 
+    /// The fields that a handler may change before it returns an `Err`. `None` stands for all fields.
+    #[doc(hidden)]
+    const UNDONE_FIELDS: Option<&'static [&'static str]> = Some(&[]);
+
     /// Whether any handler is marked `inline`.
     #[doc(hidden)]
     const INLINE: bool = false;

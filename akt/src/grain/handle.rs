@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use thiserror::Error;
 
+use crate::actor::step::undo_check::UnrestorableField;
 use crate::actor::{ActorPath, Ctx, TypedRef, WireNameTaken, WireProtocol};
 use crate::base::{limits, time};
 use crate::cluster::{Cluster, shard_of, strict_kind};
@@ -275,6 +276,9 @@ impl GrainsBuilder {
                 "its dispatcher does not exist; add it with `ActorSystemBuilder::dispatcher`";
             self.invalid = Some(GrainsError::InvalidKind { name, reason });
         }
+        if let Some(Err(UnrestorableField(field))) = kind.undo_check.map(|check| check.at_start()) {
+            self.invalid = Some(GrainsError::SkippedData { name, field });
+        }
         self.host(kind, group);
         self
     }
@@ -532,6 +536,14 @@ pub enum GrainsError {
         name: &'static str,
         /// What is wrong.
         reason: &'static str,
+    },
+    /// A handler that can be undone uses a stored field which has skipped data and cannot be cloned.
+    #[error("cannot host the grain kind `{name}`: {}", UnrestorableField(.field))]
+    SkippedData {
+        /// The name of the kind.
+        name: &'static str,
+        /// The name of the field.
+        field: &'static str,
     },
     /// The node could not read a [migrated](GrainKind::migrate) field of a running node's grains.
     #[error(

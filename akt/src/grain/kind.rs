@@ -5,6 +5,7 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use crate::actor::step::undo_check::UndoCheck;
 use crate::actor::cell::services::AnyFactory;
 use crate::actor::grant::Grant;
 use crate::actor::spawn::options::{Options, Placed};
@@ -68,6 +69,7 @@ pub(crate) struct Registration {
     pub(crate) add_to_lock: AddToLock,
     #[cfg(feature = "persistence")]
     pub(super) stored_types: StoredTypes,
+    pub(super) undo_check: Option<UndoCheck>,
     is_declared_strict: bool,
     /// The kind is durable, and has no transient fields.
     pub(super) is_fully_stored: bool,
@@ -297,6 +299,7 @@ impl<G: Grain> GrainKind<G> {
             add_to_lock: Contracts::actor::<G>,
             #[cfg(feature = "persistence")]
             stored_types: super::durable::Types::<G>::of_hosted,
+            undo_check: const { UndoCheck::of::<G>() },
             is_declared_strict: G::STRICT,
             #[cfg(feature = "persistence")]
             is_fully_stored: matches!(G::DURABILITY, Some(durable) if !durable.has_transient_fields),

@@ -312,6 +312,7 @@ fn meaning<C: MessageCodec<T>, T>(bytes: &[u8]) -> Option<Vec<u8>> {
 /// `Schema::describe` of a type with a codec.
 pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     schema.coded(T::NAME, <T::Codec as MessageCodec<T>>::NAME);
+    schema.skips_data |= T::SKIPS_FIELD || <T::Codec as MessageCodec<T>>::SKIPS_VALUE;
     // The description does not say what the value contains.
     if !<T::Codec as MessageCodec<T>>::IS_ADDRESS {
         schema.note_check();
@@ -320,7 +321,6 @@ pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
 
 /// `Schema::put` of a type with a codec.
 pub fn put_coded<T: Coded>(value: &T, out: &mut NamedWriter<'_>) {
-    out.has_skipped_data |= T::SKIPS_FIELD;
     // The caller visits the fields itself, so `visit` would call it again.
     match out.purpose() {
         Purpose::Check => out.inside_codec(|out| T::Codec::run_checks(value, out)),
@@ -342,7 +342,7 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
     if out.purpose() == Purpose::Depth {
         return;
     }
-    out.has_skipped_data |= C::SKIPS_VALUE;
+    out.has_coded_value |= !C::IS_ADDRESS;
     let result = if matches!(out.purpose(), Purpose::Comparison(_)) && !C::IS_ADDRESS {
         out.mark_coded_order();
         C::put_comparable(value, out)

@@ -53,6 +53,7 @@ pub struct CodedField<C, T>(pub(super) T, PhantomData<fn() -> C>);
 
 impl<C: MessageCodec<T>, T> MessageCodec<Self> for CodedField<C, T> {
     const NAME: &'static str = C::NAME;
+    const SKIPS_VALUE: bool = C::SKIPS_VALUE;
     const STRUCTURE: Option<super::document::Structure> = C::STRUCTURE;
 
     fn encode(value: &Self, out: &mut Vec<u8>) -> Result<(), CodecError> {

@@ -149,6 +149,8 @@ pub struct SchemaWriter {
     /// Whether a part of the type declares a check.
     pub(super) has_check: bool,
     pub(super) has_failure: bool,
+    /// A codec leaves out a field that is declared to be skipped.
+    pub(super) skips_data: bool,
     /// While it is set, the parts of a type are listed here instead of being described.
     outline: Option<Outline>,
 }
@@ -250,6 +252,13 @@ impl WireType {
         };
         (self.describe)(&mut schema);
         schema.outline.unwrap_or_default()
+    }
+
+    /// Returns `true` if a part of the type is declared to be left out of its encoding.
+    pub(crate) fn skips_data(self) -> bool {
+        let mut schema = SchemaWriter::default();
+        (self.describe)(&mut schema);
+        schema.skips_data
     }
 
     /// Returns `true` if the type has a field with one of `names`: `title|item`.

@@ -120,6 +120,10 @@ impl List {
         script(self, ctx);
     }
 
+    /// `waiting` cannot be cloned, and needs no repair.
+    #[on(abort)]
+    fn abort(&mut self) {}
+
     #[on(stop)]
     fn stop(&mut self) {
         self.items.extend(self.on_stop);

@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use akt::persistence::DurableMap;
-use akt_tests::support::{Latch, Warnings, eventually};
+use akt_tests::support::{Latch, eventually};
 
 use crate::durable::fixtures::*;
 
@@ -115,7 +115,7 @@ impl Sink {
 
 async fn host(store: &MemoryStore) -> Node {
     let builder = overlapping(store.clone()).grain::<Device>().grain::<Seat>();
-    builder.grain::<Parser>().start().await.unwrap()
+    builder.start().await.unwrap()
 }
 
 async fn stored_alarms(store: &MemoryStore) -> u64 {
@@ -295,50 +295,6 @@ async fn tells_wait_for_a_full_mailbox() {
     pass(5).await;
     latch.open(500);
     eventually("all are handled", async || log.count("taken") == 500).await;
-}
-
-#[message(codec = json)]
-#[derive(Default, serde::Serialize, serde::Deserialize)]
-struct Pattern {
-    text: String,
-    #[serde(skip)]
-    is_compiled: bool,
-}
-
-/// Its start hook fills a cache inside a stored field, which the compiler cannot see.
-#[grain(key = u64, name = "memory.Parser", durable)]
-#[derive(Default)]
-struct Parser(Pattern);
-
-#[handlers]
-impl Parser {
-    #[on(start)]
-    fn start(&mut self) {
-        self.0.is_compiled = true;
-    }
-
-    #[handler]
-    pub fn refuse(&mut self, text: String) -> Result<(), ()> {
-        self.0.text = text;
-        Err(())
-    }
-
-    #[handler]
-    pub fn view(&self, ctx: &Ctx<Self>) -> (bool, u32) {
-        (self.0.is_compiled && self.0.text.is_empty(), ctx.restarts())
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn skipped_data_is_filled_again_only_if_its_value_was_restored() {
-    let warnings = Warnings::capture();
-    let node = host(&MemoryStore::new()).await;
-    let parser = node.grain::<Parser>(1);
-    parser.refuse(String::new()).await.unwrap_err();
-    assert_eq!(parser.view().await, Ok((true, 0)));
-    parser.refuse("a".to_owned()).await.unwrap_err();
-    assert_eq!(parser.view().await, Ok((true, 1)));
-    assert!(warnings.take().contains("#[on(abort)]"));
 }
 
 #[tokio::test(start_paused = true)]

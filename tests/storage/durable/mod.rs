@@ -44,6 +44,7 @@ mod locks;
 mod lost_keys;
 mod mailboxes;
 mod memory;
+mod skipped_data;
 mod migration;
 mod model;
 mod old_forms;

@@ -43,6 +43,10 @@ pub struct Account {
 
 #[handlers]
 impl Account {
+    /// `held` cannot be cloned, and needs no repair.
+    #[on(abort)]
+    fn abort(&mut self) {}
+
     #[handler]
     pub fn deposit(&self, amount: u64, ctx: &mut Ctx<Self>) -> Result<u64, String> {
         if self.is_frozen {

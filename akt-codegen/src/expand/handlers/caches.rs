@@ -23,6 +23,22 @@ pub(crate) fn needs_abort_hook(block: &Block<'_>) -> Option<TokenStream> {
     Some(quote!(const NEEDS_ABORT_HOOK: ::core::primitive::bool = { #(#checks)* #may_change };))
 }
 
+/// Generates `Protocol::UNDONE_FIELDS`, unless no handler that can fail may change a field.
+pub(crate) fn undone_fields(block: &Block<'_>) -> Option<TokenStream> {
+    if block.model.scope.is_some() {
+        return None;
+    }
+    let handlers = block.model.handlers.iter().filter(|it| can_fail(it));
+    let used = used_fields(handlers.map(|handler| &handler.method))?;
+    Some(quote! {
+        const UNDONE_FIELDS: ::core::option::Option<&'static [&'static ::core::primitive::str]> = #used;
+    })
+}
+
+fn can_fail(handler: &Handler) -> bool {
+    matches!(handler.reply, Reply::Sides { .. } | Reply::Alias(_))
+}
+
 /// Asserts that no handler whose `Err` undoes it may change a cache.
 pub(crate) fn checks(block: &Block<'_>) -> TokenStream {
     if block.is_generic() {
@@ -36,7 +52,6 @@ pub(crate) fn checks(block: &Block<'_>) -> TokenStream {
 
 /// Returns each assertion with its `cfg` attributes.
 fn assertions<'a>(block: &Block<'a>) -> Vec<(&'a TokenStream, TokenStream)> {
-    let can_fail = |it: &&Handler| matches!(it.reply, Reply::Sides { .. } | Reply::Alias(_));
     let assertion = |handler: &'a Handler| {
         let may_change = may_change_cache(block, [&handler.method].into_iter())?;
         let text = Code::UNDECLARED_CACHE.text(
@@ -47,8 +62,8 @@ fn assertions<'a>(block: &Block<'a>) -> Vec<(&'a TokenStream, TokenStream)> {
         let conditions = &handler.method.forwarded.conditions;
         Some((conditions, at(handler.method.ident().span(), check)))
     };
-    let handlers = block.model.handlers.iter();
-    handlers.filter(can_fail).filter_map(assertion).collect()
+    let handlers = block.model.handlers.iter().filter(|it| can_fail(it));
+    handlers.filter_map(assertion).collect()
 }
 
 /// Generates whether one of the methods may change a cache that no hook repairs, unless that is known to be false.
@@ -60,6 +75,14 @@ fn may_change_cache<'a>(
     if block.model.scope.is_some() || hooks.any(|hook| hook.event == HookEvent::Abort) {
         return None;
     }
+    let used = used_fields(methods)?;
+    let akt = block.akt;
+    let spec = block.spec();
+    Some(quote!(#akt::may_change_cache(&<#spec as #akt::ActorSpec>::DURABILITY, #used)))
+}
+
+/// Generates the names of the fields that the methods may change, unless there are none. `None` stands for all.
+fn used_fields<'a>(methods: impl Iterator<Item = &'a Method>) -> Option<TokenStream> {
     let names: Option<Vec<_>> = methods
         .filter(|method| method.is_mutable())
         .map(|method| match &method.used_fields {
@@ -67,12 +90,9 @@ fn may_change_cache<'a>(
             UsedFields::All => None,
         })
         .collect();
-    let used = match names.map(|names| names.into_iter().flatten().collect::<BTreeSet<_>>()) {
-        Some(names) if names.is_empty() => return None,
-        Some(names) => quote!(::core::option::Option::Some(&[#(#names),*])),
-        None => quote!(::core::option::Option::None),
-    };
-    let akt = block.akt;
-    let spec = block.spec();
-    Some(quote!(#akt::may_change_cache(&<#spec as #akt::ActorSpec>::DURABILITY, #used)))
+    match names.map(|names| names.into_iter().flatten().collect::<BTreeSet<_>>()) {
+        Some(names) if names.is_empty() => None,
+        Some(names) => Some(quote!(::core::option::Option::Some(&[#(#names),*]))),
+        None => Some(quote!(::core::option::Option::None)),
+    }
 }

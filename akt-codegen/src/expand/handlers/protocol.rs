@@ -86,6 +86,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
     let failing = failing_reply(block, handlers);
     let checks_caller = checks_caller(block);
     let needs_abort_hook = super::caches::needs_abort_hook(block);
+    let undone_fields = super::caches::undone_fields(block);
     let inline = options::inline(block, handlers);
     let immediate = options::immediate(block, handlers);
     let names = handlers.iter().map(|handler| name_arm(block, handler));
@@ -94,6 +95,7 @@ pub(crate) fn implementation(block: &Block<'_>, handlers: &[Handler]) -> TokenSt
             #option_items
             #checks_caller
             #needs_abort_hook
+            #undone_fields
             #inline
             #immediate
             fn method(&self) -> &'static ::core::primitive::str {

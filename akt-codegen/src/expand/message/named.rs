@@ -377,6 +377,43 @@ pub(crate) fn stored_fields(model: &Message) -> TokenStream {
     }
 }
 
+/// Generates `StoredState::clone_fields` and `restore_fields`, with which a handler is undone.
+pub(crate) fn undo_functions(model: &Message) -> TokenStream {
+    let akt = &model.akt;
+    let import = collections::import(model);
+    let statements = |field: &Field| {
+        let conditions = &field.conditions;
+        let member = &field.member;
+        let probe = collections::probe(model, field);
+        let part = reading_part(model, field);
+        let clone = quote!(#conditions __clones.push(#probe::clone_field(&self.#member)););
+        let restore = quote! {
+            #conditions {
+                #probe::put_back(&mut self.#member, __saved.next_clone());
+                __saved.restore(&mut self.#member, #probe::IS_COLLECTION, #part)?;
+            }
+        };
+        (clone, restore)
+    };
+    let (clone, restore): (TokenStream, TokenStream) =
+        model.fields().into_iter().map(statements).unzip();
+    quote! {
+        fn clone_fields(&self, __clones: &mut #akt::FieldClones) {
+            #import
+            #clone
+        }
+
+        fn restore_fields(
+            &mut self,
+            __saved: &mut #akt::SavedFields<'_>,
+        ) -> ::core::result::Result<(), #akt::NamedError> {
+            #import
+            #restore
+            ::core::result::Result::Ok(())
+        }
+    }
+}
+
 /// Generates the statements that add a durable actor's state to a `StoredSchema`.
 pub(crate) fn stored_schema(model: &Message) -> TokenStream {
     let version = Literal::u32_unsuffixed(model.version());

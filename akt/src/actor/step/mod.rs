@@ -10,7 +10,10 @@ pub(super) mod error_watch;
 mod gate;
 pub(crate) mod methods;
 pub(crate) mod output;
+#[cfg(feature = "persistence")]
+pub(crate) mod saved_fields;
 pub(crate) mod ticket;
+pub(crate) mod undo_check;
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -45,6 +48,16 @@ pub trait StoredState: Send {
     /// # Errors
     /// Fails if the input does not match the fields.
     fn load(&mut self, input: &mut NamedReader<'_>) -> Result<(), NamedError>;
+
+    /// Clones the stored fields whose types allow that.
+    #[cfg(feature = "persistence")]
+    #[doc(hidden)]
+    fn clone_fields(&self, clones: &mut saved_fields::FieldClones);
+
+    /// Sets the stored fields to what they were before a step.
+    #[cfg(feature = "persistence")]
+    #[doc(hidden)]
+    fn restore_fields(&mut self, saved: &mut saved_fields::SavedFields<'_>) -> Result<(), NamedError>;
 
     /// Adds the durable collections among the fields to a list of the persistence layer.
     #[doc(hidden)]
@@ -122,6 +135,8 @@ pub struct StoredSchema {
     pub(crate) dropped: Vec<&'static str>,
     /// The fields that take a default if a stored state lacks them.
     pub(crate) optional: Vec<&'static str>,
+    /// The fields that are neither collections nor `Clone`, so that an undo can only decode them.
+    pub(crate) uncloned: Vec<&'static str>,
     pub(crate) default_conflicts: Vec<crate::wire::DefaultConflict>,
     /// The fingerprint of the event type.
     pub(crate) events: Option<u64>,
@@ -160,6 +175,14 @@ impl StoredSchema {
     #[doc(hidden)]
     pub fn annotate_default(&mut self, field: &'static str) {
         self.optional.push(field);
+    }
+
+    /// Records whether an undo can do more for a field than decode it.
+    #[doc(hidden)]
+    pub fn annotate_undo(&mut self, field: &'static str, is_clone: bool, is_collection: bool) {
+        if !is_clone && !is_collection {
+            self.uncloned.push(field);
+        }
     }
 
     crate::wire::conflict_annotations!();
@@ -227,8 +250,6 @@ pub(crate) enum Undone {
     /// No handler or hook could change the fields.
     Unchanged,
     InPlace,
-    /// The same, but the data that a codec skips is back at its default.
-    WithoutSkippedData,
     /// The fields cannot be restored, so a new gate must load them.
     NeedsReload,
 }

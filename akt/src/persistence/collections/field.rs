@@ -2,7 +2,7 @@
 //!
 //! It asks about every field, because a type's name does not show whether it is a collection.
 //! [`CollectionProbe`] has inherent items for collections, which take precedence over those of
-//! [`NotCollection`].
+//! [`NotCollection`]. It finds the fields that an undo can clone in the same way.
 
 #![allow(
     missing_docs,
@@ -17,6 +17,7 @@ use std::marker::PhantomData;
 use super::raw::RawCollection;
 use super::values::decode_key;
 use crate::actor::StoredState;
+use crate::actor::step::saved_fields::FieldClone;
 use crate::actor::step::{ReadEvent, Reencode};
 use crate::persistence::OrderedKey;
 use crate::persistence::records::format;
@@ -135,6 +136,24 @@ impl<T: Collection> CollectionProbe<T> {
     }
 }
 
+impl<T: Clone + Send + 'static> CollectionProbe<T> {
+    pub const IS_CLONE: bool = true;
+
+    #[allow(
+        clippy::unnecessary_wraps,
+        reason = "the function of the other fields has the same form"
+    )]
+    pub fn clone_field(field: &T) -> FieldClone {
+        Some(Box::new(field.clone()))
+    }
+
+    pub fn put_back(field: &mut T, clone: FieldClone) {
+        if let Some(Ok(clone)) = clone.map(<Box<dyn Any + Send>>::downcast::<T>) {
+            *field = *clone;
+        }
+    }
+}
+
 /// The release of a skipped version may have filled the collection in its conversion. Only a field of
 /// the `from` type can pass those entries on, or show that there are none.
 fn require_entries_field(before: WireType, names: &str, version: u32) -> Result<(), NamedError> {
@@ -151,6 +170,13 @@ fn require_entries_field(before: WireType, names: &str, version: u32) -> Result<
 pub trait NotCollection<T> {
     const IS_COLLECTION: bool = false;
     const KIND: PlainField = PlainField;
+    const IS_CLONE: bool = false;
+
+    fn clone_field(_field: &T) -> FieldClone {
+        None
+    }
+
+    fn put_back(_field: &mut T, _clone: FieldClone) {}
 
     fn list(_field: &T, _name: &'static str, _is_redacted: bool, _found: &mut dyn Any) {}
 

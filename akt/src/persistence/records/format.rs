@@ -219,8 +219,10 @@ pub(crate) fn removed_history(kind: &str) -> crate::persistence::store::RecordId
 /// A copy of a state that stays in memory.
 pub(in crate::persistence) struct StateCopy {
     pub(in crate::persistence) encoded: Bytes,
-    /// A codec has left out a field, such as a cache.
-    pub(in crate::persistence) has_skipped_data: bool,
+    /// A codec has written a part of it, and may have left out a field, such as a cache.
+    pub(in crate::persistence) has_coded_value: bool,
+    /// Why the store would refuse the state.
+    pub(in crate::persistence) refusals: String,
 }
 
 /// The note of a copy whose state the store would refuse. It makes the copy differ from that of every state
@@ -228,7 +230,7 @@ pub(in crate::persistence) struct StateCopy {
 const UNSTORABLE: &str = "akt.unstorable";
 
 pub(in crate::persistence) fn copy_state(state: &dyn StoredState) -> Result<StateCopy, StoreError> {
-    let mut has_skipped_data = false;
+    let mut has_coded_value = false;
     let mut refusals = String::new();
     let mut encoded = write(
         "state",
@@ -238,7 +240,7 @@ pub(in crate::persistence) fn copy_state(state: &dyn StoredState) -> Result<Stat
             let mut writer = NamedWriter::new(out, None);
             writer.open_envelope();
             state.save(&mut writer);
-            has_skipped_data = writer.has_skipped_data;
+            has_coded_value = writer.has_coded_value;
             refusals = std::mem::take(&mut writer.refusals);
             writer.finish()?;
             out.finish(0)
@@ -252,7 +254,8 @@ pub(in crate::persistence) fn copy_state(state: &dyn StoredState) -> Result<Stat
     }
     Ok(StateCopy {
         encoded,
-        has_skipped_data,
+        has_coded_value,
+        refusals,
     })
 }
 

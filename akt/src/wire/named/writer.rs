@@ -29,8 +29,8 @@ pub struct NamedWriter<'a> {
     omitted: Option<&'a BTreeSet<String>>,
     marking: Marking,
     fault: Option<EncodeError>,
-    /// A codec has left out a field that is declared to be skipped.
-    pub(crate) has_skipped_data: bool,
+    /// A codec has written a value, and may have left out a part of it.
+    pub(crate) has_coded_value: bool,
     /// Why the store would refuse the value, if the purpose is a snapshot.
     pub(crate) refusals: String,
     /// The encodings of the fields with `skip_serializing`, if the purpose is an inspection.
@@ -53,7 +53,7 @@ impl<'a> NamedWriter<'a> {
             arguments,
             depth: 0,
             depth_limit: WIRE_DEPTH,
-            has_skipped_data: false,
+            has_coded_value: false,
             refusals: String::new(),
             secret_fields: Vec::new(),
             claimed: 0,

@@ -2,20 +2,24 @@
 
 use super::FieldCodec;
 use crate::actor::step::Undone;
+use crate::actor::step::saved_fields::{FieldClones, SavedFields};
 use crate::actor::{StoreError, StoredState};
 use crate::persistence::records::format::{self, StateCopy, rejected};
 use crate::persistence::snapshot::Carried;
+use crate::wire::inspect::Composite;
 
 /// The entity before a step changed its fields.
 pub(crate) struct Undo {
     /// `None` if they cannot be encoded.
     fields: Option<StateCopy>,
+    /// Empty unless a codec may have left data out of `fields`.
+    clones: FieldClones,
     carried: Carried,
 }
 
 impl Undo {
     pub(in crate::persistence) fn new(fields: Option<StateCopy>, carried: Carried) -> Box<Self> {
-        Box::new(Self { fields, carried })
+        Box::new(Self { fields, clones: FieldClones::default(), carried })
     }
 
     pub(crate) fn size(&self) -> usize {
@@ -25,7 +29,13 @@ impl Undo {
 
 impl FieldCodec<'_> {
     pub(super) fn save(&self, fields: &dyn StoredState) -> Box<Undo> {
-        Undo::new(format::copy_state(fields).ok(), self.carried.lock().clone())
+        let copy = format::copy_state(fields).ok();
+        let has_coded_value = copy.as_ref().is_some_and(|copy| copy.has_coded_value);
+        let mut undo = Undo::new(copy, self.carried.lock().clone());
+        if has_coded_value {
+            fields.clone_fields(&mut undo.clones);
+        }
+        undo
     }
 
     pub(crate) fn restore(
@@ -39,17 +49,12 @@ impl FieldCodec<'_> {
         let saved = undo
             .fields
             .ok_or_else(|| rejected("the state cannot be encoded"))?;
-        // Most errors come before any change, and must not cost the fields their skipped data. A codec
-        // can have such data at any depth.
-        let keeps_skipped_data = !self.env.options.has_collections
-            && format::copy_state(fields).is_ok_and(|copy| copy.encoded == saved.encoded);
-        if !keeps_skipped_data {
-            format::load_state(fields, &saved.encoded).map_err(rejected)?;
-        }
+        let state = Composite::parse(format::payload(&saved.encoded).map_err(rejected)?);
+        let state = state.ok_or_else(|| rejected("the copy of the state is malformed"))?;
+
+        let mut saved_fields = SavedFields::new(state.fields, undo.clones, &saved.refusals);
+        fields.restore_fields(&mut saved_fields).map_err(rejected)?;
         *self.carried.lock() = undo.carried;
-        if saved.has_skipped_data && !keeps_skipped_data {
-            return Ok(Undone::WithoutSkippedData);
-        }
         Ok(Undone::InPlace)
     }
 }

@@ -110,41 +110,18 @@ impl Turn<'_> {
         let undone = gate
             .zip(self.stored())
             .map(|(gate, state)| gate.undo(state));
-        let has_outdated_cache = match undone {
+        match undone {
             // A hook refreshes the views, so a view that returns an error would be read endlessly.
             Some(Undone::Unchanged) if is_alone => return,
-            Some(Undone::Unchanged) => false,
-            // A transaction that names the actor compiles only with the hook, but one through a protocol does not.
-            Some(Undone::InPlace) => durable.needs_abort_hook && !is_alone,
-            Some(Undone::WithoutSkippedData) => self.vtable().has_start || durable.needs_abort_hook,
+            Some(Undone::Unchanged | Undone::InPlace) => {}
             Some(Undone::NeedsReload) | None => return self.restart_after(Duration::ZERO),
-        };
-        if !durable.has_abort_hook {
-            if has_outdated_cache {
-                self.restart_for_cache();
-            }
-        } else if (savepoint.is_some() || has_continued)
+        }
+        if durable.has_abort_hook
+            && (savepoint.is_some() || has_continued)
             && let Some(outcome) = self.hook(Activity::AbortHook)
         {
             self.state_hook_ended(outcome);
         }
-    }
-
-    /// The last resort for a cache that the compiler cannot see, and that only the start hook can fill.
-    fn restart_for_cache(&mut self) {
-        let kind = (self.vtable().name)().text;
-        if self
-            .base()
-            .services()
-            .is_first_warning("restart after abort", kind)
-        {
-            tracing::warn!(
-                kind,
-                "restarting an actor, because an abort may have outdated its transient or skipped \
-                 fields; add an `#[on(abort)]` hook that repairs them"
-            );
-        }
-        self.restart_after(Duration::ZERO);
     }
 
     /// Returns `true` if a transaction's handler has changed something that an abort would undo.

@@ -33,6 +33,7 @@ use crate::actor::remoting::codec::decode_into;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
 use crate::actor::step::ticket::{Gated, Ticket};
+use crate::actor::step::undo_check::UndoCheck;
 use crate::actor::step::{Access, Fact, Gate, Status, StepNumber, StoredState, Until};
 use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::undo::UndoFlag;
@@ -107,6 +108,9 @@ pub(super) fn recover<'a>(
     parts: Parts<'a>,
     slot: HookSlot<'a>,
 ) -> Step<'a> {
+    if let Some(Err(field)) = durability.undo_check.as_ref().map(UndoCheck::at_start) {
+        return slot.done(Err(StoreError::from(field).into()));
+    }
     let (actor, ctx) = parts.untyped();
     let me = ctx.to_any_ref();
     let session = &mut ctx.extras_of_cell().1.session;
@@ -118,6 +122,22 @@ pub(super) fn recover<'a>(
     let recovery = Arc::clone(&gate).load((durability.stored)(actor));
     *session = Some(Session::new(gate, false));
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
+}
+
+/// Returns why the handler of a serialized call must not run.
+fn refusal_of(
+    call: &InboundCall,
+    authorization: Authorization,
+    durability: &DurableVTable,
+) -> Option<AskFault> {
+    if authorization == Authorization::Postponed {
+        return Some(SendFault::Unauthorized.into());
+    }
+    if !call.kind().is_transaction() {
+        return None;
+    }
+    let checked = durability.undo_check.as_ref()?.in_transaction();
+    checked.err().map(AskFault::Store)
 }
 
 /// Calls `inspect` if `message` is a call for the gate.
@@ -377,9 +397,10 @@ impl Turn<'_> {
             }
             is_decoded = false;
             let gate = call.kind().needs_gate().then(|| self.gate()).flatten();
+            let refusal = refusal_of(&call, authorization, durability);
             let mut decode = |call: InboundCall| {
-                if authorization == Authorization::Postponed {
-                    call.refuse(SendFault::Unauthorized.into());
+                if let Some(fault) = refusal.clone() {
+                    call.refuse(fault);
                     return false;
                 }
                 is_decoded = decode_into(message, call, self.base());

@@ -6,6 +6,7 @@ use crate::actor::cell::message::{AnyMessage, downcast};
 use crate::actor::cell::vtable::{actor, wrong_actor};
 use crate::actor::step::methods::MethodTable;
 use crate::actor::step::ticket::Ticket;
+use crate::actor::step::undo_check::UndoCheck;
 use crate::actor::step::{Open, StoredState};
 use crate::actor::{Actor, HandlerOptions, InboundCall, Protocol, WireProtocol};
 
@@ -13,8 +14,7 @@ use crate::actor::{Actor, HandlerOptions, InboundCall, Protocol, WireProtocol};
 pub(in crate::actor::cell) struct DurableVTable {
     pub(super) open: Open,
     pub(super) has_abort_hook: bool,
-    /// It has no abort hook, and a transaction may change a transient field without `keep`.
-    pub(super) needs_abort_hook: bool,
+    pub(super) undo_check: Option<UndoCheck>,
     pub(super) methods: MethodTable,
     pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
     /// Makes the reply wait for the step, if one is given. Returns whether the handler takes `&self`.
@@ -35,7 +35,7 @@ impl DurableVTable {
              `#[transient(keep)]`, or repair them in an `#[on(abort)]` hook; see akt::docs::errors#akt0105"
         );
         Some(Self {
-            needs_abort_hook: A::Protocol::NEEDS_ABORT_HOOK,
+            undo_check: UndoCheck::of::<A>(),
             open: durability.open,
             has_abort_hook: A::HAS_ABORT,
             methods: MethodTable::of::<A::Protocol>(),

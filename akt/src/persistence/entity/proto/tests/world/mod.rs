@@ -440,7 +440,8 @@ impl World {
             let beginning = node.core.begin_step(Access::Write, call == Call::Claim);
             let copy = StateCopy {
                 encoded: node.history.clone().into(),
-                has_skipped_data: false,
+                has_coded_value: false,
+                refusals: String::new(),
             };
             let undo = beginning
                 .needs_undo
