@@ -208,6 +208,82 @@ async fn asks_are_answered_at_once_while_a_write_waits_and_tells_still_run() {
     assert_eq!(stored_alarms(&store).await, 2);
 }
 
+/// Declares a grain with memory, and with the given options.
+macro_rules! journal {
+    ($name:ident, $($option:tt)*) => {
+        #[grain(key = u64, durable, $($option)*)]
+        #[derive(Default)]
+        struct $name {
+            count: u64,
+            #[transient(keep)]
+            seen: Vec<u64>,
+        }
+
+        #[handlers]
+        impl $name {
+            #[handler]
+            pub fn add(&mut self, value: u64) -> Result<(), ()> {
+                self.count += 1;
+                self.seen.push(value);
+                if value == 0 { Err(()) } else { Ok(()) }
+            }
+
+            #[handler]
+            pub fn fill(&self, ctx: &mut Ctx<Self>) {
+                let me = ctx.this();
+                (0..1024).for_each(|_| me.seen().tell().unwrap());
+            }
+
+            #[handler]
+            pub fn seen(&self) -> (u64, Vec<u64>) {
+                (self.count, self.seen.clone())
+            }
+        }
+    };
+}
+
+journal!(Queued, name = "memory.Queued");
+journal!(Ordered, name = "memory.Ordered", mailbox = priority);
+
+#[tokio::test(start_paused = true)]
+async fn asks_are_refused_while_no_handler_can_run_and_tells_keep_their_order() {
+    macro_rules! check {
+        ($name:ident, $is_full:expr) => {
+            let store = MemoryStore::new();
+            let node = overlapping(store.clone()).grain::<$name>();
+            let node = node.start().await.unwrap();
+            let grain = node.grain::<$name>(1);
+            grain.add(1).await.unwrap();
+            store.inject(Fault::Down);
+            grain.add(2).tell().unwrap();
+            let mut expected = vec![1, 2];
+            if $is_full {
+                grain.fill().tell().unwrap();
+            } else {
+                grain.add(0).tell().unwrap();
+                expected.push(0);
+            }
+
+            let case = format!("{}, full: {}", stringify!($name), $is_full);
+            for value in 3..6 {
+                let began = tokio::time::Instant::now();
+                grain.add(value).tell().unwrap();
+                expected.push(value);
+                assert_eq!(kind(grain.add(9).await), Unavailable, "{case}");
+                assert!(began.elapsed() < secs(4), "{case}");
+                pass(5).await;
+            }
+            store.heal();
+            pass(5).await;
+            assert_eq!(grain.seen().await, Ok((5, expected)), "{case}");
+        };
+    }
+    for is_full in [false, true] {
+        check!(Queued, is_full);
+        check!(Ordered, is_full);
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn write_that_waits_does_not_overwrite_a_newer_activation() {
     for fault in [Fault::Full, Fault::LostAck] {

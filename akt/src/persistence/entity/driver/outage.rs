@@ -107,6 +107,8 @@ pub(super) async fn outlast<T, F: Future<Output = Result<T, StoreError>>>(
         if time::now().saturating_duration_since(*since) >= OUTAGE_REPLY_WAIT {
             fail_waiting_replies(entity, &error);
         }
+        // An actor that waits for this operation refuses its asks whenever it is woken.
+        entity.actor.wake();
         time::sleep(delays.next().unwrap_or_default()).await;
         if entity.has_ended() {
             return Err(error);

@@ -39,7 +39,7 @@ use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{DeadLetter, DeadLetterReason};
 use crate::base::limits::{STORE_PAGE, STORE_RETRY};
-use crate::base::time;
+use crate::base::time::{self, Instant};
 use crate::supervision::Failure;
 
 /// The engine's side of a durable activation.
@@ -58,6 +58,8 @@ pub(in crate::actor::cell) struct Session {
     has_continued: bool,
     /// That of the running step.
     undone: UndoFlag,
+    /// Set while an outage keeps the next step from running: when the waiting messages were last searched for asks.
+    searched_at: Option<Instant>,
 }
 
 impl Session {
@@ -71,6 +73,7 @@ impl Session {
             savepoint: None,
             has_continued: false,
             undone: UndoFlag::default(),
+            searched_at: None,
         })
     }
 }
@@ -725,6 +728,7 @@ impl Turn<'_> {
             self.lifecycle().enter(Phase::New);
             return Next::Phase;
         }
+        let searched_at = session.searched_at.take();
         match session.gate.poll_ready() {
             Status::Ready | Status::Queued if session.savepoint.is_some() => {
                 self.release_savepoint()
@@ -739,6 +743,11 @@ impl Turn<'_> {
             Status::Queued if is_stopping => {
                 session.gate.note(Fact::LeftQueue);
                 return Next::Message;
+            }
+            Status::Busy | Status::InTransaction
+                if !is_stopping && session.gate.outage().is_some() =>
+            {
+                return Next::Exit(self.refuse_waiting_asks(searched_at));
             }
             Status::InTransaction if !is_stopping => return self.continue_in_transaction(),
             Status::Busy | Status::InTransaction | Status::Queued => {

@@ -1,8 +1,15 @@
 //! What an actor has to lose, and how it answers while its gate waits for the store to return.
 
-use crate::actor::cell::backlog::Origin;
+use std::time::Duration;
+
+use crate::actor::cell::backlog::{Deferred, Origin, Position, Reason};
 use crate::actor::cell::message::AnyMessage;
-use crate::actor::cell::turn::Turn;
+use crate::actor::cell::turn::{Exit, Turn};
+use crate::actor::mailbox::locked::LockedMailbox;
+use crate::base::time::{self, Instant};
+
+/// The time between two searches of a locked mailbox, each of which takes out all of its messages.
+const SEARCH_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Turn<'_> {
     /// Returns `true` if the runtime keeps something that the next activation would not have. No future may be parked.
@@ -48,5 +55,75 @@ impl Turn<'_> {
         drop(message.take_context());
         self.reject(message, error);
         true
+    }
+
+    /// Refuses the asks that wait for an actor which can run no step until the store returns. Its other
+    /// messages keep their order and their permits.
+    pub(super) fn refuse_waiting_asks(&mut self, mut searched_at: Option<Instant>) -> Exit {
+        let now = time::now();
+        if searched_at.is_none() {
+            self.refuse_ready_asks();
+        }
+        let exit = if let Some(side) = self.locked_mailbox() {
+            // An ask that this passes over is found later, because each retry of the store wakes the actor.
+            if searched_at.is_none_or(|at| now.saturating_duration_since(at) >= SEARCH_INTERVAL) {
+                self.refuse_asks_in(side);
+                searched_at = None;
+            }
+            Exit::Suspend
+        } else {
+            self.refuse_queued_asks()
+        };
+        if let Some(session) = self.session() {
+            session.searched_at = searched_at.or(Some(now));
+        }
+        self.return_permits();
+        exit
+    }
+
+    fn refuse_ready_asks(&mut self) {
+        let Some(work) = self.work_if_any() else {
+            return;
+        };
+        for mut kept in work.backlog.take(Reason::Ready) {
+            if !self.refuse_during_outage(&mut *kept.message, kept.origin) {
+                self.queue_ready(kept);
+            }
+        }
+        self.publish_waiting();
+    }
+
+    /// Empties the mailbox, because only an idle actor is woken by its next message.
+    fn refuse_queued_asks(&mut self) -> Exit {
+        while !self.budget.is_spent() {
+            let Some(mut message) = self.claim.pop() else {
+                return Exit::Idle;
+            };
+            self.budget.spend_on_message();
+            let permit = match message.signal() {
+                Some(_) => None,
+                None => self.engine().permits.of_dequeued(),
+            };
+            let mut origin = Origin::mailbox(permit);
+            origin.position = Position::READ_AHEAD;
+            if !self.refuse_during_outage(&mut *message, origin) {
+                self.queue_ready(Deferred { message, origin });
+            }
+        }
+        Exit::Again
+    }
+
+    /// The other messages return to the mailbox, which decides their order and may drop them.
+    fn refuse_asks_in(&mut self, side: &LockedMailbox) {
+        let mut kept = Vec::new();
+        for _ in 0..side.len() {
+            let Some((mut message, permit)) = side.pop(true) else {
+                break;
+            };
+            if !self.refuse_during_outage(&mut *message, Origin::mailbox(permit)) {
+                kept.push((message, permit.unwrap_or_default()));
+            }
+        }
+        side.take_back(kept, self.base().uid);
     }
 }
