@@ -30,12 +30,24 @@ macro_rules! alarm {
             }
 
             #[handler]
+            pub fn arm_local(&self, ctx: &mut Ctx<Self>) {
+                ctx.timer("local").after(60 * SECOND, |me| me.run(|| ()));
+            }
+
+            #[handler(local)]
+            fn run(&self, function: fn()) {
+                function();
+            }
+
+            #[handler]
             pub fn disarm(&self, ctx: &mut Ctx<Self>) {
                 ctx.cancel_timer("alarm");
             }
 
             #[handler]
             fn ring(&self, text: String, ctx: &Ctx<Self>) {
+                let context = ctx.context().unwrap_or_default();
+                let text = format!("{text}{}", context.get("tenant").unwrap_or_default());
                 ctx.system().extension::<Log>().unwrap().add(text);
             }
         }
@@ -52,6 +64,7 @@ alarm!(
         ctx.timer("alarm")
             .after(3600 * SECOND, |me| me.ring("hook".to_owned()));
         ctx.timer("tick").every(3600 * SECOND, |me| me.disarm());
+        ctx.timer("own").run_once(3600 * SECOND, |_, _| ());
     }
 );
 
@@ -116,6 +129,45 @@ fn timer_that_cannot_move_is_reported() {
     });
     restart_each(&mut sim);
     assert_eq!(warnings.take().matches("a timer did not move").count(), 1);
+}
+
+#[test]
+fn timer_keeps_its_context_through_each_move() {
+    let log = Log::default();
+    let mut sim = cluster(&log);
+    sim.run_on(0, |node| {
+        let context = akt::actor::MessageContext::new().with("tenant", " of acme");
+        context.scope(async move {
+            for key in 0..KEYS {
+                node.grain::<Plain>(key).arm().await.unwrap();
+                node.grain::<Stored>(key).arm().await.unwrap();
+            }
+        })
+    });
+    restart_each(&mut sim);
+    sim.run_for(61 * SECOND);
+    for kind in ["Plain", "Stored"] {
+        for key in 0..KEYS {
+            assert_eq!(log.count(&format!("{kind} {key} of acme")), 1, "{kind} {key}");
+        }
+    }
+}
+
+#[test]
+fn shutdown_counts_only_the_timers_that_a_handler_has_set_and_that_cannot_move() {
+    let mut sim = cluster(&Log::default());
+    let (dropped, grains) = sim.run_on(0, |node| async move {
+        for key in 0..KEYS {
+            let grain = node.grain::<Hooked>(key);
+            grain.arm().await.unwrap();
+            grain.arm_closure().await.unwrap();
+            grain.arm_local().await.unwrap();
+        }
+        let grains = node.grains().count() as u64;
+        (node.shutdown().await.dropped, grains)
+    });
+    assert!(grains > 0);
+    assert_eq!(dropped, 2 * grains);
 }
 
 #[test]

@@ -430,6 +430,20 @@ impl Entry {
         (waiting.generation == self.fence.generation()).then_some(waiting.state)
     }
 
+    /// Reports timers that reach no other node. The activation has counted those without a call already.
+    pub(in crate::grain) fn report_unsent_timers(&self, timers: &[MovingTimer]) {
+        for timer in timers {
+            Owner::report_lost_timer(self, &timer.key);
+        }
+        let lost = timers.iter().filter(|timer| timer.call.is_some()).count();
+        if lost > 0
+            && let Some(host) = self.host.upgrade()
+        {
+            let dropped = host.router.system().dropped();
+            dropped.add(lost as u64, &|| self.key.path().to_string());
+        }
+    }
+
     /// Takes the migrated fields, and leaves any timers for the activation.
     pub(in crate::grain) fn take_fields(&self) -> Option<Bytes> {
         let MigratingState { fields, timers } = self.take_state().unwrap_or_default();

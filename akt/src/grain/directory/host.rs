@@ -214,9 +214,7 @@ impl Host {
         if let Some(shard) = entry.shard.get() {
             *shard.lock() = None;
         }
-        for timer in entry.take_timers() {
-            entry.report_lost_timer(&timer.key);
-        }
+        entry.report_unsent_timers(&entry.take_timers());
         self.entries
             .remove_if(&entry.bytes(), |_, found| std::ptr::eq(&**found, entry));
     }

@@ -177,6 +177,7 @@ async fn transfer_state(
         Ok(Response::Done) => {}
         Err(ControlError::TooLarge) => {
             tracing::error!(grain = ?entry.grain_path(), bytes, "grain state too large to migrate; raise `message_limit`");
+            entry.report_unsent_timers(&entry.take_state().unwrap_or_default().timers);
         }
         _ => return false,
     }

@@ -88,6 +88,15 @@ pub(in crate::grain) struct TimerCall {
     pub(in crate::grain) delay: std::time::Duration,
     pub(in crate::grain) method: u32,
     pub(in crate::grain) arguments: Vec<u8>,
+    pub(in crate::grain) context: Option<TimerContext>,
+}
+
+/// The parts of a message context that a timer inherits.
+#[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
+pub(in crate::grain) struct TimerContext {
+    pub(in crate::grain) trace: Option<String>,
+    pub(in crate::grain) trace_state: Option<String>,
+    pub(in crate::grain) baggage: Vec<(String, String)>,
 }
 
 /// The migrated types of a kind that a node hosts.

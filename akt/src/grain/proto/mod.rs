@@ -7,7 +7,7 @@ mod roster;
 mod tests;
 
 pub(super) use layout::Layout;
-pub(super) use message::{MigratedKind, Request, Response, Status, Timer, TimerCall};
+pub(super) use message::{MigratedKind, Request, Response, Status, Timer, TimerCall, TimerContext};
 #[cfg(feature = "persistence")]
 pub(super) use roster::Promise;
 pub(super) use roster::Roster;

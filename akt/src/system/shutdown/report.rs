@@ -25,8 +25,8 @@ pub struct ShutdownReport {
     pub unfinished: Vec<ActorPath>,
     /// The amount of accepted work that was not finished: tells, stashed messages, items taken from
     /// attached streams, pipes, deferred replies, copies of publishes, and messages of a producer that has
-    /// no durable queue. A tell that is refused while the actors stop counts too. A warning names the
-    /// owners of that work.
+    /// no durable queue. A tell that is refused while the actors stop counts too, and so does a one-shot
+    /// timer that a handler has set and that cannot move with its grain. A warning names the owners of that work.
     ///
     /// Queued asks are not counted, because their callers get an error.
     pub dropped: u64,

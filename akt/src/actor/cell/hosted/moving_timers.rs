@@ -3,6 +3,7 @@
 //! A one-shot message is serialized. A closure cannot be, so only the key of any other timer moves. That shows
 //! whether a start hook has set it again.
 
+use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::pending::timers::{Key, Trigger};
 use crate::actor::cell::services::TimerEvent;
@@ -28,13 +29,14 @@ pub(crate) struct TimedCall {
     pub(crate) method: MethodId,
     /// In the named encoding.
     pub(crate) arguments: bytes::Bytes,
+    pub(crate) context: Option<MessageContext>,
 }
 
 fn serialize(timer: &mut Timer) -> Option<TimedCall> {
     let (Trigger::Once(due), Action::Message(message)) = (&timer.trigger, &mut timer.action) else {
         return None;
     };
-    drop(message.take_context());
+    let context = message.take_context().map(|context| *context);
     let call = match message.take_inbound() {
         // It has moved here before.
         Some(call) => *call,
@@ -48,6 +50,7 @@ fn serialize(timer: &mut Timer) -> Option<TimedCall> {
         due: *due,
         method: call.method,
         arguments: call.body.clone(),
+        context: context.or_else(|| call.context()),
     })
 }
 
@@ -66,13 +69,18 @@ impl Turn<'_> {
             return;
         };
         let mut moving = Vec::new();
-        for (key, timer) in work.timers.iter_mut() {
+        let mut lost = 0;
+        for (key, timer, is_from_start) in work.timers.iter_mut() {
+            let is_pending = matches!(timer.trigger, Trigger::Once(_)) && timer.waiting == 0;
             let mut call = None;
             // Serialization runs user code.
             contain(|| services.enter(&mut || call = serialize(timer)));
+            // The next activation's start hook sets its own timers again, but cannot know a handler's deadline.
+            lost += u64::from(is_pending && call.is_none() && !is_from_start);
             let key = key.to_owned();
             moving.push(MovingTimer { key, call });
         }
+        contain(|| services.note_dropped(lost, &|| owner.path()));
         owner.keep_timers(moving);
     }
 
@@ -81,6 +89,11 @@ impl Turn<'_> {
         let Some(owner) = self.base().owner() else {
             return;
         };
+        if let Some(extras) = self.extras_if_any()
+            && let Some(work) = &mut extras.work
+        {
+            work.timers.last_of_start = extras.last_id;
+        }
         for MovingTimer { key, call } in owner.take_timers() {
             let timer_key = Key::Timer(key.clone().into());
             let is_set = self
@@ -99,7 +112,10 @@ impl Turn<'_> {
     fn set_moved_timer(&mut self, key: Key<'static>, call: &TimedCall) {
         let mut action = Action::Nothing;
         (self.vtable().new_message)(None, &mut |message| {
-            let inbound = InboundCall::plain(call.method, call.arguments.clone());
+            let mut inbound = InboundCall::plain(call.method, call.arguments.clone());
+            if let Some(context) = &call.context {
+                inbound.extras.get_or_insert_default().context = Some(context.clone());
+            }
             message.set_inbound(Box::new(inbound.with_origin(Origin::Service)));
             action = Action::Message(message.boxed());
         });

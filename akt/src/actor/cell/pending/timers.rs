@@ -134,6 +134,9 @@ pub(crate) struct Timers {
     by_number: Numbered<Entry>,
     /// During a transaction, the timers that its handler has canceled or replaced. They stay armed.
     displaced: Option<Box<Numbered<Entry>>>,
+    /// A grain's start hooks have set the timers up to this number.
+    #[cfg(feature = "cluster")]
+    pub(in crate::actor::cell) last_of_start: u64,
 }
 
 impl Timers {
@@ -230,15 +233,18 @@ impl Timers {
         })
     }
 
-    /// Returns the timers with their keys, but no stream.
+    /// Returns the timers with their keys, and whether a start hook has set them. It leaves out streams.
     #[cfg(feature = "cluster")]
-    pub(in crate::actor::cell) fn iter_mut(&mut self) -> impl Iterator<Item = (&str, &mut Timer)> {
-        self.by_number
-            .values_mut()
-            .filter_map(|(key, timer)| match key {
-                Key::Timer(key) => Some((&**key, timer)),
+    pub(in crate::actor::cell) fn iter_mut(&mut self) -> impl Iterator<Item = (&str, &mut Timer, bool)> {
+        let by_key = &self.by_key;
+        let last_of_start = self.last_of_start;
+        self.by_number.values_mut().filter_map(move |(key, timer)| {
+            let is_from_start = by_key.get(&*key).is_some_and(|number| *number <= last_of_start);
+            match key {
+                Key::Timer(key) => Some((&**key, timer, is_from_start)),
                 Key::Stream(_) => None,
-            })
+            }
+        })
     }
 
     /// Inserts a timer and returns the one it replaces.
