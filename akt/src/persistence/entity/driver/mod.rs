@@ -41,15 +41,34 @@ use crate::persistence::journal::superseded;
 use crate::persistence::store::DueBy;
 
 pub(super) fn spawn(entity: &Entity) {
-    let driver = in_system(entity, releasing_outputs(run(entity.to_arc())).boxed());
+    let driver = in_system(entity, releasing_outputs(run(entity.to_arc(), None)).boxed());
     task::spawn_on(entity.system.runtime(), driver);
 }
 
 pub(super) fn start_here(entity: &Entity) {
-    let mut driver = in_system(entity, releasing_outputs(run(entity.to_arc())).boxed());
     let _outside_the_step = (Gated::enter(None), Scope::enter(None));
+    // A step that writes nothing usually has at most a reply, and so needs no future.
+    let Some(job) = entity.system.enter(|| release_replies(entity)) else {
+        return;
+    };
+    let driver = run(entity.to_arc(), Some(job));
+    let mut driver = in_system(entity, releasing_outputs(driver).boxed());
     if (&mut driver).now_or_never().is_none() {
         task::spawn_on(entity.system.runtime(), driver);
+    }
+}
+
+/// Does the jobs that never wait, and returns the first other one.
+fn release_replies(entity: &Entity) -> Option<Job> {
+    loop {
+        let job = entity.core().poll(&entity.id);
+        match job {
+            Some(Job::Release(Decided {
+                output: Output::Run(send) | Output::Reply(send),
+                verdict,
+            })) => drop(contain(|| send(verdict))),
+            job => return job,
+        }
     }
 }
 
@@ -62,10 +81,11 @@ pub(super) fn in_system(
     poll_fn(move |cx| system.enter(|| future.poll_unpin(cx)))
 }
 
-async fn run(entity: Arc<Entity>) {
+/// `first` is a job that has been polled already.
+async fn run(entity: Arc<Entity>, mut first: Option<Job>) {
     let entity = &*entity;
     loop {
-        let job = entity.core().poll(&entity.id);
+        let job = first.take().or_else(|| entity.core().poll(&entity.id));
         match job {
             None => return,
             Some(Job::Release(decided)) => release(entity, decided).await,
