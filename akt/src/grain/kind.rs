@@ -5,10 +5,10 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use crate::actor::step::undo_check::UndoCheck;
 use crate::actor::cell::services::AnyFactory;
 use crate::actor::grant::Grant;
 use crate::actor::spawn::options::{Options, Placed};
+use crate::actor::step::undo_check::UndoCheck;
 use crate::actor::{AnyRef, SpawnError, TypedRef, WireName, WireNameTaken};
 use crate::base::limits;
 use crate::grain::client::Home;

@@ -1,4 +1,4 @@
-//! The calls that a service makes: with a timeout, or with an idempotency key.
+//! The calls that a service makes: with a timeout, with an idempotency key, or to change only its memory.
 
 use std::time::Duration;
 
@@ -14,6 +14,8 @@ pub const WORKLOADS: &[Workload] = workloads! {
     "ask to a grain" => ask_grain,
     "durable read" => durable_read,
     "keyed write" => keyed_write,
+    "reading, not durable" => plain_reading,
+    "reading, durable" => durable_reading,
 };
 
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -49,6 +51,41 @@ impl Wallet {
     }
 }
 
+/// Declares a device whose readings change only its window, and the workload that sends them.
+macro_rules! device {
+    ($name:ident, $workload:ident, [$($option:tt)*], $($transient:tt)*) => {
+        #[grain(key = u32, $($option)*)]
+        #[derive(Default)]
+        struct $name {
+            limit: u64,
+            $($transient)*
+            window: [u64; 16],
+        }
+
+        #[handlers]
+        impl $name {
+            #[handler]
+            pub fn reading(&mut self, value: u64) -> bool {
+                self.window.rotate_left(1);
+                self.window[15] = value;
+                value > self.limit
+            }
+        }
+
+        async fn $workload(_: ActorSystem, times: u64) {
+            let node = start_node().await;
+            let device = node.grain::<$name>(0);
+            for value in 0..times {
+                device.reading(value).await.unwrap();
+            }
+            node.shutdown().await;
+        }
+    };
+}
+
+device!(PlainDevice, plain_reading, [name = "PlainDevice"],);
+device!(DurableDevice, durable_reading, [name = "DurableDevice", durable], #[transient(keep)]);
+
 async fn start_node() -> Node {
     let builder = Node::builder("cost").read_env(false);
     let builder = builder
@@ -57,6 +94,7 @@ async fn start_node() -> Node {
     // Memory is read on a timer, so the count would depend on the speed of the machine.
     let builder = builder.grains(|grains| grains.memory_threshold(MemoryThreshold::Off));
     let builder = builder.grain::<Visits>().grain::<Wallet>();
+    let builder = builder.grain::<PlainDevice>().grain::<DurableDevice>();
     builder.start().await.unwrap()
 }
 

@@ -148,7 +148,11 @@ fn timer_keeps_its_context_through_each_move() {
     sim.run_for(61 * SECOND);
     for kind in ["Plain", "Stored"] {
         for key in 0..KEYS {
-            assert_eq!(log.count(&format!("{kind} {key} of acme")), 1, "{kind} {key}");
+            assert_eq!(
+                log.count(&format!("{kind} {key} of acme")),
+                1,
+                "{kind} {key}"
+            );
         }
     }
 }

@@ -57,7 +57,10 @@ pub trait StoredState: Send {
     /// Sets the stored fields to what they were before a step.
     #[cfg(feature = "persistence")]
     #[doc(hidden)]
-    fn restore_fields(&mut self, saved: &mut saved_fields::SavedFields<'_>) -> Result<(), NamedError>;
+    fn restore_fields(
+        &mut self,
+        saved: &mut saved_fields::SavedFields<'_>,
+    ) -> Result<(), NamedError>;
 
     /// Adds the durable collections among the fields to a list of the persistence layer.
     #[doc(hidden)]

@@ -73,7 +73,9 @@ impl UndoCheck {
             static UNRESTORABLE: RefCell<BTreeMap<TypeId, Vec<&'static str>>> = RefCell::default();
         }
         UNRESTORABLE.with_borrow_mut(|known| {
-            let fields = known.entry(self.actor).or_insert_with(|| self.unrestorable());
+            let fields = known
+                .entry(self.actor)
+                .or_insert_with(|| self.unrestorable());
             let mut fields = fields.iter().copied();
             match fields.find(|field| undone.is_none_or(|undone| undone.contains(field))) {
                 Some(field) => Err(UnrestorableField(field)),

@@ -37,7 +37,9 @@ fn context_to_wire(context: &MessageContext) -> TimerContext {
     TimerContext {
         trace: context.trace().map(str::to_owned),
         trace_state: context.trace_state().map(str::to_owned),
-        baggage: baggage.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
+        baggage: baggage
+            .map(|(key, value)| (key.to_owned(), value.to_owned()))
+            .collect(),
     }
 }
 

@@ -235,11 +235,15 @@ impl Timers {
 
     /// Returns the timers with their keys, and whether a start hook has set them. It leaves out streams.
     #[cfg(feature = "cluster")]
-    pub(in crate::actor::cell) fn iter_mut(&mut self) -> impl Iterator<Item = (&str, &mut Timer, bool)> {
+    pub(in crate::actor::cell) fn iter_mut(
+        &mut self,
+    ) -> impl Iterator<Item = (&str, &mut Timer, bool)> {
         let by_key = &self.by_key;
         let last_of_start = self.last_of_start;
         self.by_number.values_mut().filter_map(move |(key, timer)| {
-            let is_from_start = by_key.get(&*key).is_some_and(|number| *number <= last_of_start);
+            let is_from_start = by_key
+                .get(&*key)
+                .is_some_and(|number| *number <= last_of_start);
             match key {
                 Key::Timer(key) => Some((&**key, timer, is_from_start)),
                 Key::Stream(_) => None,

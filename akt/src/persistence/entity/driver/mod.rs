@@ -41,7 +41,10 @@ use crate::persistence::journal::superseded;
 use crate::persistence::store::DueBy;
 
 pub(super) fn spawn(entity: &Entity) {
-    let driver = in_system(entity, releasing_outputs(run(entity.to_arc(), None)).boxed());
+    let driver = in_system(
+        entity,
+        releasing_outputs(run(entity.to_arc(), None)).boxed(),
+    );
     task::spawn_on(entity.system.runtime(), driver);
 }
 

@@ -19,7 +19,11 @@ pub(crate) struct Undo {
 
 impl Undo {
     pub(in crate::persistence) fn new(fields: Option<StateCopy>, carried: Carried) -> Box<Self> {
-        Box::new(Self { fields, clones: FieldClones::default(), carried })
+        Box::new(Self {
+            fields,
+            clones: FieldClones::default(),
+            carried,
+        })
     }
 
     pub(crate) fn size(&self) -> usize {
