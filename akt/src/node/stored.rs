@@ -28,8 +28,9 @@ impl NodeBuilder {
     /// - Each host stores its address, seeds, cluster, datacenter and kinds, unencrypted. Durable actors are not covered.
     /// - A node that is paused, or cannot reach the store, counts as crashed. When it returns, both nodes report the
     ///   conflict, and neither stops.
-    /// - A later cluster's grains wait 3 s after the start. The grains of both then check the store for each message.
-    ///   A record from a crashed cluster or a backup causes that too, until it is removed after 30 s.
+    /// - A later cluster's grains wait 2.6 s from when it lists itself, or 1.8 s beside a node that has started alone.
+    ///   The grains of both then check the store for each message. A record from a crashed cluster or a backup causes
+    ///   that too, until it is removed after 30 s.
     /// - A node that cannot read the store misses a new cluster, and its grains keep serving reads from memory.
     pub fn exclusive_store(self, enabled: bool) -> Self {
         self.system(|system| system.extension(ExclusiveStore(enabled)))

@@ -4,6 +4,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use akt::grain::Grain;
 use akt::testkit::sim::Simulation;
 use akt_tests::harness::{Harness, History};
 use akt_tests::support::threads;
@@ -135,6 +136,18 @@ const NODES: usize = 3;
 const READER: usize = 0;
 const WRITER: usize = 1;
 
+fn seed() -> u64 {
+    std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
+}
+
+fn keys_hosted_by<G: Grain<Key = u64>>(sim: &mut Simulation, host: usize, count: usize) -> Vec<u64> {
+    sim.run_on(host, move |node| async move {
+        let own = Some(node.cluster().local_node());
+        let is_own = |key: &u64| node.grains().explain::<G>(key).unwrap().owner == own;
+        (0..1000).filter(is_own).take(count).collect()
+    })
+}
+
 struct Run {
     sim: Simulation,
     history: Arc<Mutex<Vec<Access>>>,
@@ -144,8 +157,7 @@ struct Run {
 impl Run {
     /// The machine after the cluster's is a cluster of its own, and is not started.
     fn new() -> Self {
-        let seed = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ());
-        let mut sim = Simulation::new(seed, NODES + 1, |index, node| {
+        let mut sim = Simulation::new(seed(), NODES + 1, |index, node| {
             let node = node.grain::<Register>();
             match index {
                 NODES => node.seeds(Vec::<String>::new()).exclusive_store(false),
@@ -358,6 +370,55 @@ fn writes_resume_within_two_seconds_of_a_kill() {
     });
     let waited = run.sim.elapsed() - began;
     assert!(waited <= 2 * SECOND, "{waited:?}");
+}
+
+/// To a newcomer, the record of a paused node looks like that of a killed one.
+#[test]
+fn newcomer_waits_only_as_long_as_a_silent_host_could_answer_from_memory() {
+    const NEWCOMER: usize = 2;
+    let cases = [(1, "kill", 2), (1, "pause", 2), (2, "pause", 3)];
+    for (hosts, fault, seconds) in cases {
+        // The fault comes at different times between two reads of the list of hosts.
+        for phase in (0..5).map(|step| step * 21 * SECOND / 100) {
+            let case = format!("{fault} of {hosts} after {phase:?}");
+            let mut sim = Simulation::new(seed(), NEWCOMER + 1, move |index, node| {
+                let seeds = ["10.0.0.1:7000", "10.0.0.2:7000"].into_iter();
+                let count = if index < hosts { hosts } else { 0 };
+                node.grain::<Register>().seeds(seeds.take(count))
+            });
+            sim.set_step(SECOND / 100);
+            sim.set_clock_rate(READER, 0.99);
+            sim.set_clock_rate(NEWCOMER, 1.01);
+            (0..hosts).for_each(|node| sim.start(node));
+            sim.run_until("it has started", |sim| sim.node(READER).is_some());
+            sim.run_for(2 * SECOND);
+            let key = keys_hosted_by::<Register>(&mut sim, READER, 1)[0];
+            let write = |value| {
+                move |node: Node| async move { node.grain::<Register>(key).write(value).await }
+            };
+            sim.run_on(READER, write(1)).unwrap();
+            sim.run_for(phase);
+
+            let began = sim.elapsed();
+            let writer = if fault == "kill" {
+                sim.kill(READER);
+                READER
+            } else {
+                (0..hosts).for_each(|node| sim.pause(node));
+                NEWCOMER
+            };
+            sim.start(writer);
+            sim.run_on(writer, write(2)).unwrap();
+            let waited = sim.elapsed() - began;
+            assert!(waited <= seconds * SECOND, "{case}: {waited:?}");
+
+            // The call must reach the grain before the next read of the list ends.
+            sim.store(READER).inject(Fault::Slow(SECOND / 10));
+            (0..hosts).for_each(|node| sim.resume(node));
+            let read = move |node: Node| async move { node.grain::<Register>(key).read().await };
+            assert_eq!(sim.run_on(READER, read), Ok(2), "{case}");
+        }
+    }
 }
 
 #[tokio::main(flavor = "current_thread")]

@@ -171,7 +171,7 @@ async fn node_starts_after_crashes_and_on_the_copy_of_a_store_in_use() {
         assert!(began.elapsed() <= RESTART_DELAY, "{:?}", began.elapsed());
         // A node that was only paused could answer from memory until then.
         assert_eq!(list(&node, "a").push(item).await, Ok(item));
-        assert!(began.elapsed() < secs(3), "{:?}", began.elapsed());
+        assert!(began.elapsed() < secs(2), "{:?}", began.elapsed());
         originals.push(node);
         store = store.backup();
     }

@@ -1,7 +1,7 @@
 //! Decides whether a durable grain may answer from memory, or must first check the store.
 //!
 //! Each node lists itself in the store, and reads the list periodically (`grain::durable::hosts`). A grain trusts its
-//! state only if a read of the list began less than [`VALIDITY`] ago, and no listed node can have taken it over:
+//! state only if a read of the list is still [valid](Pace::validity), and no listed node can have taken it over:
 //!
 //! - A strict grain has a lease, which excludes the members of its own cluster. So no other cluster may be listed.
 //! - Any other grain needs a *promise* from each listed host of this node's kinds.
@@ -9,12 +9,15 @@
 //! Otherwise, it checks the store for each message. If another node may have used the time without such evidence, which
 //! is a *contest*, each grain checks once more afterward.
 //!
-//! A node that lists itself beside one that it is not in contact with waits longer than `VALIDITY` before it takes
-//! over a grain. By then, the other node checks each message.
+//! A node that lists itself beside one that it is not in contact with waits longer than that node's reads are valid
+//! before it takes over a grain. By then, the other node checks each message. The wait also follows a crash, because a
+//! paused node leaves the same record as a dead one. Neither the address nor the data directory tells them apart, since
+//! two machines can have the same of each.
 //!
 //! A node that cannot read the list assumes that it is unchanged. Otherwise, an outage of the store would fail the
 //! reads of a correctly configured cluster. It does not assume that for a grain that is not strict while a member is
-//! lost, because that member may list itself again.
+//! lost, because that member may list itself again. So a whole cluster that is cut off from the store misses a second
+//! one that starts meanwhile. The second cannot wait for the first, which looks the same as a cluster that has crashed.
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
@@ -27,15 +30,48 @@ use crate::base::time::{self, Instant};
 use crate::persistence::StoreError;
 use crate::persistence::store::unavailable;
 
-pub(crate) const VALIDITY: Duration = Duration::from_millis(2500);
-
-/// [`VALIDITY`], plus a margin for clock drift.
-const WRITE_DELAY: Duration = Duration::from_millis(2600);
-
 /// How old the last read may be for a node to load a grain. After longer, the others may have removed its record.
 const LISTING_VALIDITY: Duration = Duration::from_secs(15);
 
 const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// How often a node reads the list. It keeps one pace for its whole life, and its record says which.
+#[derive(Clone, Copy)]
+pub(crate) enum Pace {
+    /// For a node that starts alone. It shortens the wait of the process that replaces it after a crash.
+    Fast,
+    /// For a node that starts beside other members, because the cost of the reads grows with the square of their number.
+    Slow,
+}
+
+impl Pace {
+    pub(crate) const fn read_interval(self) -> Duration {
+        match self {
+            Self::Fast => Duration::from_millis(250),
+            Self::Slow => Duration::from_secs(1),
+        }
+    }
+
+    /// Returns how long a node relies on a read. At either pace, the next read may be equally late.
+    pub(crate) fn validity(self) -> Duration {
+        self.read_interval() + Duration::from_millis(1500)
+    }
+
+    /// Returns the validity, plus a margin for two clocks that each drift by 1 %.
+    fn write_delay(self) -> Duration {
+        self.validity().mul_f64(1.03)
+    }
+}
+
+/// A read of the list that included this node.
+pub(crate) struct ListRead {
+    pub(crate) began: Instant,
+    pub(crate) own_pace: Pace,
+    /// The slowest pace of the listed hosts that could activate one of this node's grains.
+    pub(crate) rival_pace: Pace,
+    /// The kinds that another cluster may be hosting.
+    pub(crate) shared: Vec<&'static str>,
+}
 
 pub(crate) struct Sharing {
     state: RwLock<State>,
@@ -90,9 +126,10 @@ enum State {
 struct Listed {
     /// When the last successful read began.
     read: Instant,
+    validity: Duration,
     valid_until: Instant,
     writable_from: Instant,
-    /// When this node's record was first found, plus [`WRITE_DELAY`].
+    /// When this node's record was first found, plus the [`Pace::write_delay`] of the other hosts.
     known_from: Instant,
     /// A read was overdue when the validity had already ended.
     was_overdue: bool,
@@ -114,7 +151,7 @@ impl Sharing {
             State::Listed(listed) => {
                 let promises = *self.promises.read();
                 let valid_until = if promises.has_lost_peer {
-                    listed.read + VALIDITY
+                    listed.read + listed.validity
                 } else {
                     listed.valid_until
                 };
@@ -141,13 +178,15 @@ impl Sharing {
         self.nanos(time::now()) < self.assured_until.load(Ordering::Acquire)
     }
 
-    /// Records a read of the list that `began` then, and that included this node.
-    pub(crate) fn set_listed(&self, began: Instant, shared: Vec<&'static str>) {
-        self.change(|state| *state = State::Listed(self.next_listed(state, began, shared)));
+    pub(crate) fn set_listed(&self, read: ListRead) {
+        self.change(|state| *state = State::Listed(self.next_listed(state, read)));
     }
 
-    fn next_listed(&self, state: &State, began: Instant, shared: Vec<&'static str>) -> Listed {
+    fn next_listed(&self, state: &State, read: ListRead) -> Listed {
         let now = time::now();
+        let validity = read.own_pace.validity();
+        let noticed = now + read.rival_pace.write_delay();
+        let ListRead { began, shared, .. } = read;
         let last = match state {
             State::Listed(last) => Some(last),
             State::Off | State::Unlisted => None,
@@ -156,10 +195,10 @@ impl Sharing {
             // A node that starts together with this one may be listed before it is a member.
             _ if shared.is_empty() => now,
             Some(last) => last.writable_from,
-            None => now + WRITE_DELAY,
+            None => noticed,
         };
         // Between two reads that are far apart, another cluster may have come, written and left.
-        let is_recent = last.is_some_and(|last| now < last.read + VALIDITY);
+        let is_recent = last.is_some_and(|last| now < last.read + validity);
         if !is_recent {
             // If an outage has extended the validity, this node has been running, and has been exchanging promises.
             if last.is_some_and(|last| now < last.valid_until) {
@@ -173,9 +212,10 @@ impl Sharing {
         }
         Listed {
             read: began,
-            valid_until: began + VALIDITY,
+            validity,
+            valid_until: began + validity,
             writable_from,
-            known_from: last.map_or(now + WRITE_DELAY, |last| last.known_from),
+            known_from: last.map_or(noticed, |last| last.known_from),
             was_overdue: false,
             shared,
         }
@@ -187,7 +227,7 @@ impl Sharing {
             if let State::Listed(listed) = state {
                 debug_assert!(listed.shared.is_empty(), "no other cluster is listed");
                 listed.read = time;
-                listed.valid_until = time + VALIDITY;
+                listed.valid_until = time + listed.validity;
             }
         });
     }
@@ -208,7 +248,7 @@ impl Sharing {
                 let is_outage = now < listed.valid_until || listed.was_overdue;
                 listed.was_overdue = !is_outage;
                 if is_outage {
-                    listed.valid_until = now + VALIDITY;
+                    listed.valid_until = now + listed.validity;
                 }
             }
         });

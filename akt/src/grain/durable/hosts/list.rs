@@ -12,6 +12,7 @@ use crate::base::backoff::Backoff;
 use crate::base::time;
 use crate::persistence::data::StoredKind;
 use crate::persistence::journal::Journal;
+use crate::persistence::journal::sharing::Pace;
 use crate::persistence::records::format::HOSTS_KIND;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{
@@ -55,6 +56,8 @@ pub(super) struct HostRecord {
     /// This and `is_stopping` are current only as of a heartbeat.
     pub(super) starting_since: Option<u64>,
     pub(super) is_stopping: bool,
+    /// Its cluster had no other member when it started, which decides its [pace](Self::pace).
+    pub(super) has_started_alone: bool,
 }
 
 /// The types with which a process hosts a kind. The field names must not change.
@@ -80,6 +83,14 @@ impl HostRecord {
     /// A damaged record has no kinds, and expires like any other.
     pub(super) fn decode(data: &[u8]) -> Self {
         cbor::decode(data).unwrap_or_default()
+    }
+
+    pub(super) fn pace(&self) -> Pace {
+        if self.has_started_alone {
+            Pace::Fast
+        } else {
+            Pace::Slow
+        }
     }
 
     /// Returns `true` if the two are in different clusters, and can activate the same grain of `kind`.

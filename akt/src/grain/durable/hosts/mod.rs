@@ -1,6 +1,6 @@
 //! Detects another cluster that hosts the same durable kinds on this node's store.
 //!
-//! Each host has a record in the store's [`list`], and reads the list once a second. It writes
+//! Each host has a record in the store's [`list`], and reads the list at least once a second. It writes
 //! heartbeats only while the list has a node that is not a member, so an idle cluster writes nothing.
 //!
 //! A record of another cluster may be left from a crash. It is enough to make grains check the
@@ -38,12 +38,14 @@ use crate::dispatch::task::{self, TaskHandle};
 use crate::persistence::data::StoredKind;
 use crate::persistence::data::schema::RunningSchema;
 use crate::persistence::journal::Journal;
+use crate::persistence::journal::sharing::Pace;
 use crate::persistence::store::bounded;
 use crate::remote::Remote;
 use crate::system::{ActorSystem, Phase};
 use crate::wire::KindId;
 
-const READ_INTERVAL: Duration = Duration::from_secs(1);
+/// The longest time between two reads of a running host.
+const READ_INTERVAL: Duration = Pace::Slow.read_interval();
 
 /// A host of another cluster counts as running for this long after a heartbeat.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -115,6 +117,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
             kinds: kinds.iter().copied().map(KindId::of).collect(),
             with_home,
             schemas: stored.iter().filter_map(HostedSchema::of).collect(),
+            has_started_alone: cluster.members().len() <= 1,
             ..HostRecord::default()
         },
         kinds,

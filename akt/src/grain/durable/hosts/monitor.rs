@@ -17,6 +17,7 @@ use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::journal::Journal;
 use crate::persistence::journal::poll_timer::{PollTimer, SKIP_LIMIT};
+use crate::persistence::journal::sharing::{ListRead, Pace};
 use crate::persistence::store::{Record, Store, bounded};
 use crate::wire::KindId;
 
@@ -26,10 +27,10 @@ const EXPIRY: Duration = Duration::from_secs(30);
 /// The time between heartbeats that only keep a record from expiring.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The time between reads while the node's start waits for them.
-const START_READ_INTERVAL: Duration = Duration::from_millis(100);
+/// The least time between reads. It applies while the node's start waits for them.
+const MIN_READ_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The least time between heartbeats, which only those frequent reads would fall below.
+/// The least time between heartbeats, however frequent the reads are.
 const MIN_HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) struct Monitor {
@@ -84,6 +85,13 @@ impl Other {
         self
     }
 
+    fn name(&self) -> HostName {
+        match &self.host.node {
+            Some(node) => node.clone(),
+            None => String::from_utf8_lossy(&self.record.name).into_owned(),
+        }
+    }
+
     fn is_alive(&self, now: Instant) -> bool {
         self.last_heartbeat
             .is_some_and(|last| now < last + HEARTBEAT_TIMEOUT)
@@ -100,6 +108,7 @@ impl Monitor {
             }
         };
 
+        let interval = self.own.pace().read_interval();
         let mut timer = PollTimer::default();
         loop {
             let mut round = Box::pin(bounded(self.round(store)));
@@ -122,17 +131,18 @@ impl Monitor {
                 }
             }
             if self.is_start_waiting() {
-                time::sleep(START_READ_INTERVAL).await;
+                time::sleep(MIN_READ_INTERVAL).await;
                 continue;
             }
-            time::sleep(READ_INTERVAL - journal.poll_slack()).await;
+            let pause = interval.saturating_sub(journal.poll_slack());
+            time::sleep(pause.max(MIN_READ_INTERVAL)).await;
             if is_alone && timer.can_skip() {
                 // Another cluster would end the wait by listing itself, well before it may write.
                 journal.sharing.assume_read_at(time::now() + SKIP_LIMIT);
-                timer.skip(&journal, READ_INTERVAL, SKIP_LIMIT).await;
+                timer.skip(&journal, interval, SKIP_LIMIT).await;
                 journal.sharing.assume_read_at(time::now());
             } else {
-                timer.skip(&journal, READ_INTERVAL, Duration::ZERO).await;
+                timer.skip(&journal, interval, Duration::ZERO).await;
             }
         }
     }
@@ -175,10 +185,17 @@ impl Monitor {
             !findings.shared.is_empty() && time::now() >= self.written + MIN_HEARTBEAT_INTERVAL;
         let needs_heartbeat = is_renewal_due || has_new_origins || is_proof_due;
         // A new host must count before the read extends the time in which grains answer from memory.
-        self.promises.set_listed(began, self.rival_hosts());
-        self.journal
-            .sharing
-            .set_listed(began, findings.shared.clone());
+        let own_pace = self.own.pace();
+        let names = self.rival_hosts().map(Other::name).collect();
+        self.promises.set_listed(began + own_pace.validity(), names);
+        let paces = self.rival_hosts().map(|other| other.host.pace());
+        let slowest = paces.max_by_key(|pace| pace.validity());
+        self.journal.sharing.set_listed(ListRead {
+            began,
+            own_pace,
+            rival_pace: slowest.unwrap_or(Pace::Fast),
+            shared: findings.shared.clone(),
+        });
         self.report(findings);
         if needs_heartbeat {
             self.write_heartbeat(store).await?;
@@ -304,18 +321,13 @@ impl Monitor {
         }
     }
 
-    /// Names the listed hosts that could activate one of this node's grains.
-    fn rival_hosts(&self) -> BTreeSet<HostName> {
-        let rivals = self.others.values().filter(|other| {
+    /// Returns the listed hosts that could activate one of this node's grains.
+    fn rival_hosts(&self) -> impl Iterator<Item = &Other> {
+        self.others.values().filter(|other| {
             let mut kinds = self.own.kinds.iter();
             kinds.any(|kind| self.own.shares_grains_with(&other.host, *kind))
                 && !self.own.has_replaced(&other.host)
-        });
-        let name = |other: &Other| match &other.host.node {
-            Some(node) => node.clone(),
-            None => String::from_utf8_lossy(&other.record.name).into_owned(),
-        };
-        rivals.map(name).collect()
+        })
     }
 
     fn report(&self, findings: Findings) {

@@ -22,7 +22,7 @@ use crate::grain::handoff::Coordinator;
 use crate::grain::proto::Promise;
 use crate::grain::service::Service;
 use crate::persistence::journal::Journal;
-use crate::persistence::journal::sharing::{Promises, VALIDITY};
+use crate::persistence::journal::sharing::Promises;
 use crate::remote::{NodeId, Remote, Request};
 use crate::system::ActorSystem;
 use crate::wire::KindId;
@@ -60,8 +60,8 @@ struct Rival {
 struct State {
     rivals: BTreeMap<HostName, Rival>,
     listed: BTreeSet<HostName>,
-    /// When the last read of the list began.
-    read: Option<Instant>,
+    /// When the last read of the list loses its validity.
+    list_valid_until: Option<Instant>,
     /// The hosts that take part in this node's handoffs. One may be newer than the last read.
     peers: BTreeMap<HostName, NodeId>,
     gone: BTreeSet<HostName>,
@@ -88,12 +88,12 @@ impl Ledger {
         })
     }
 
-    /// Records the hosts that a read of the list, which `began` then, has shown.
-    pub(super) fn set_listed(&self, began: Instant, listed: BTreeSet<HostName>) {
+    /// Records the hosts that a read of the list has shown.
+    pub(super) fn set_listed(&self, valid_until: Instant, listed: BTreeSet<HostName>) {
         self.change(|state| {
             self.add_rivals(state, listed.iter());
             state.listed = listed;
-            state.read = Some(began);
+            state.list_valid_until = Some(valid_until);
             let State { listed, peers, .. } = state;
             let kept = listed.iter().chain(peers.keys()).cloned().collect();
             self.remove_rivals(state, |name| !BTreeSet::contains(&kept, name));
@@ -117,7 +117,7 @@ impl Ledger {
 
     fn add_rivals<'a>(&self, state: &mut State, names: impl Iterator<Item = &'a HostName>) {
         // A host that the last read did not show takes over nothing until that read has lost its validity.
-        let until = state.read.map_or_else(time::now, |read| read + VALIDITY);
+        let until = state.list_valid_until.unwrap_or_else(time::now);
         for name in names.filter(|name| !state.gone.contains(*name)) {
             if !state.rivals.contains_key(name) {
                 let rival = Rival {
