@@ -1,13 +1,15 @@
 //! A call to a plain durable grain sees every write that was acknowledged before it began.
 
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use akt::grain::Grain;
+use akt::actor::{CallInfo, SendFault};
+use akt::grain::{Grain, NotReady};
 use akt::testkit::sim::Simulation;
 use akt_tests::harness::{Harness, History};
 use akt_tests::support::threads;
+use akt_tests::wrapper::{Observer, Wrapper};
 use porcupine_rs::{Model, Operation};
 
 use crate::durable::fixtures::*;
@@ -40,6 +42,158 @@ impl Register {
     #[handler]
     pub fn refuse(&mut self) -> Result<(), u64> {
         Err(self.0)
+    }
+}
+
+#[grain(key = u64, name = "fresh_reads.Session", durable)]
+#[derive(Default)]
+struct Session {
+    logins: u64,
+    is_revoked: bool,
+}
+
+#[handlers]
+impl Session {
+    #[on(call)]
+    fn check(&self, call: &CallInfo) -> bool {
+        match call.method() {
+            "enter" => !self.is_revoked,
+            "appeal" => self.is_revoked,
+            _ => true,
+        }
+    }
+
+    #[handler]
+    pub fn log_in(&mut self) {
+        self.logins += 1;
+    }
+
+    #[handler]
+    pub fn revoke(&mut self) {
+        self.is_revoked = true;
+    }
+
+    #[handler]
+    pub fn enter(&self) {}
+
+    #[handler]
+    pub fn appeal(&self) {}
+
+    #[handler]
+    pub fn read(&self) -> bool {
+        self.is_revoked
+    }
+
+    #[handler]
+    pub fn read_mutably(&mut self) -> bool {
+        self.is_revoked
+    }
+
+    #[handler]
+    pub fn refuse(&mut self) -> Result<(), bool> {
+        Err(self.is_revoked)
+    }
+}
+
+/// How a caller learns whether a session is revoked.
+#[derive(Debug, Clone, Copy)]
+enum Way {
+    Read,
+    HandlerThatWritesNothing,
+    HandlerError,
+    HookThatAllowedBefore,
+    HookThatRefusedBefore,
+    View,
+    HookOfView,
+}
+
+impl Way {
+    const ALL: [Self; 7] = [
+        Self::Read,
+        Self::HandlerThatWritesNothing,
+        Self::HandlerError,
+        Self::HookThatAllowedBefore,
+        Self::HookThatRefusedBefore,
+        Self::View,
+        Self::HookOfView,
+    ];
+
+    /// Returns `None` after a transient error.
+    async fn sees_revocation(self, node: &Node, key: u64) -> Option<bool> {
+        fn transient<T, E: std::fmt::Debug>(error: &AskError<E>) -> Option<T> {
+            assert!(error.is_transient(), "{error:?}");
+            None
+        }
+        let value = |reply: Result<bool, AskError>| reply.map_or_else(|it| transient(&it), Some);
+        let is_refused = |reply: Result<(), AskError>| match reply {
+            Ok(()) => Some(false),
+            Err(AskError::NotSent(SendFault::Unauthorized)) => Some(true),
+            Err(error) => transient(&error),
+        };
+
+        let session = node.grain::<Session>(key);
+        match self {
+            Self::Read => value(session.read().await),
+            Self::HandlerThatWritesNothing => value(session.read_mutably().await),
+            Self::HandlerError => match session.refuse().await.unwrap_err() {
+                AskError::Handler(is_revoked) => Some(is_revoked),
+                error => transient(&error),
+            },
+            Self::HookThatAllowedBefore => is_refused(session.enter().await),
+            Self::HookThatRefusedBefore => is_refused(session.appeal().await).map(|it| !it),
+            Self::View => {
+                let mut view = session.read().watch();
+                value(view.recv().await.unwrap())
+            }
+            Self::HookOfView => {
+                let mut view = session.enter().watch();
+                is_refused(view.recv().await.unwrap())
+            }
+        }
+    }
+}
+
+/// Each cell has its own session, so that the check of one way cannot end the stale activation of another.
+#[derive(Debug)]
+struct Cell {
+    key: u64,
+    way: Way,
+    /// The session was written before the fault.
+    is_stored: bool,
+    is_acknowledged: AtomicBool,
+}
+
+impl Cell {
+    async fn activate(&self, node: &Node) {
+        if self.is_stored {
+            node.grain::<Session>(self.key).log_in().await.unwrap();
+        }
+        let seen = self.way.sees_revocation(node, self.key).await;
+        assert_eq!(seen, Some(false), "{self:?}");
+    }
+
+    async fn revoke(&self, node: &Node) {
+        let session = node.grain::<Session>(self.key);
+        let mut attempts = tokio::time::interval(SECOND / 5);
+        while session.revoke().timeout(SECOND).await.is_err() {
+            attempts.tick().await;
+        }
+        self.is_acknowledged.store(true, Ordering::Relaxed);
+    }
+
+    /// Returns the first reply to a call that begins after the revocation is acknowledged.
+    async fn first_reply(&self, node: &Node) -> bool {
+        let mut polls = tokio::time::interval(SECOND / 100);
+        while !self.is_acknowledged.load(Ordering::Relaxed) {
+            polls.tick().await;
+        }
+        let mut attempts = tokio::time::interval(SECOND / 5);
+        loop {
+            attempts.tick().await;
+            if let Some(is_revoked) = self.way.sees_revocation(node, self.key).await {
+                return is_revoked;
+            }
+        }
     }
 }
 
@@ -140,12 +294,22 @@ fn seed() -> u64 {
     std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
 }
 
-fn keys_hosted_by<G: Grain<Key = u64>>(sim: &mut Simulation, host: usize, count: usize) -> Vec<u64> {
+fn keys_hosted_by<G: Grain<Key = u64>>(
+    sim: &mut Simulation,
+    host: usize,
+    count: usize,
+) -> Vec<u64> {
     sim.run_on(host, move |node| async move {
         let own = Some(node.cluster().local_node());
         let is_own = |key: &u64| node.grains().explain::<G>(key).unwrap().owner == own;
         (0..1000).filter(is_own).take(count).collect()
     })
+}
+
+fn restart(sim: &mut Simulation, node: usize) {
+    sim.kill(node);
+    sim.run_for(SECOND / 10);
+    sim.start(node);
 }
 
 struct Run {
@@ -158,7 +322,7 @@ impl Run {
     /// The machine after the cluster's is a cluster of its own, and is not started.
     fn new() -> Self {
         let mut sim = Simulation::new(seed(), NODES + 1, |index, node| {
-            let node = node.grain::<Register>();
+            let node = node.grain::<Register>().grain::<Session>();
             match index {
                 NODES => node.seeds(Vec::<String>::new()).exclusive_store(false),
                 _ => node.seeds(["10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000"]),
@@ -231,6 +395,27 @@ impl Run {
             "crash" => sim.crash(2),
             "kill" => sim.kill(2),
             "shutdown" => sim.shutdown(2),
+            "crash after a withdrawal" => {
+                sim.cut(WRITER, 2);
+                sim.cut(2, WRITER);
+                sim.run_for(12 * SECOND);
+                let withdrawn = [WRITER, 2].into_iter().find(|node| {
+                    let readiness = sim.run_on(*node, |it| async move { it.grains().readiness() });
+                    matches!(readiness, Err(NotReady::Withdrawn(_)))
+                });
+                sim.crash(withdrawn.unwrap());
+            }
+            "restart" => restart(sim, READER),
+            // A new process does not know what its predecessor has promised.
+            "restart of the writer" => {
+                sim.partition(&[READER]);
+                restart(sim, WRITER);
+            }
+            "restart of the others" => {
+                sim.partition(&[READER]);
+                sim.cut_store(READER);
+                others.for_each(|node| restart(sim, node));
+            }
             "second cluster" => {
                 sim.start(NODES);
                 sim.run_until("it has started", |sim| sim.node(NODES).is_some());
@@ -265,6 +450,68 @@ fn check_fault(fault: &str, seconds: u32) {
     let [reads, writes] = run.successes_in(5 * SECOND);
     assert!(reads > 0 && writes > 0, "{fault}");
     assert!(is_linearizable(&run.history.lock().unwrap()), "{fault}");
+}
+
+fn stale_cells(fault: &str) -> Vec<String> {
+    let mut run = Run::new();
+    run.sim.set_clock_rate(READER, 0.99);
+    run.sim.set_clock_rate(WRITER, 1.01);
+    let keys = keys_hosted_by::<Session>(&mut run.sim, READER, 2 * Way::ALL.len());
+    let cases = Way::ALL
+        .into_iter()
+        .flat_map(|it| [(it, false), (it, true)]);
+    let cell = |((way, is_stored), key)| Cell {
+        key,
+        way,
+        is_stored,
+        is_acknowledged: AtomicBool::new(false),
+    };
+    let cells: Arc<[Cell]> = cases.zip(keys).map(cell).collect();
+    assert_eq!(cells.len(), 2 * Way::ALL.len());
+
+    let all = Arc::clone(&cells);
+    run.sim.run_on(READER, move |node| async move {
+        join_all(all.iter().map(|cell| cell.activate(&node))).await;
+    });
+    run.inject(fault);
+
+    let all = Arc::clone(&cells);
+    let replies = run.sim.spawn(READER, move |node| async move {
+        join_all(all.iter().map(|cell| cell.first_reply(&node))).await
+    });
+    let all = Arc::clone(&cells);
+    let writer = if fault == "second cluster" {
+        NODES
+    } else {
+        WRITER
+    };
+    run.sim.run_on(writer, move |node| async move {
+        join_all(all.iter().map(|cell| cell.revoke(&node))).await;
+    });
+    run.sim.run_for(SECOND / 2);
+    run.heal();
+
+    let replies = cells.iter().zip(run.sim.join(replies).unwrap());
+    let stale = replies.filter(|(_, is_revoked)| !is_revoked);
+    stale
+        .map(|(cell, _)| format!("{fault}: {cell:?}"))
+        .collect()
+}
+
+#[test]
+fn no_way_to_read_misses_an_acknowledged_write() {
+    let faults = [
+        "partition",
+        "isolation",
+        "firewall",
+        "pause",
+        "second cluster",
+        "restart",
+        "restart of the writer",
+        "restart of the others",
+    ];
+    let stale: Vec<_> = faults.into_iter().flat_map(stale_cells).collect();
+    assert!(stale.is_empty(), "{stale:#?}");
 }
 
 #[test]
@@ -320,7 +567,7 @@ fn paused_cluster_causes_no_stale_read_in_one_that_has_forgotten_it() {
 
 #[test]
 fn reads_do_not_use_the_store_unless_a_host_is_missing() {
-    for fault in ["shutdown", "kill", "crash"] {
+    for fault in ["shutdown", "kill", "crash", "crash after a withdrawal"] {
         let mut run = Run::new();
         run.sim.run_on(WRITER, |node| async move {
             for key in 0..REGISTERS {
@@ -370,6 +617,35 @@ fn writes_resume_within_two_seconds_of_a_kill() {
     });
     let waited = run.sim.elapsed() - began;
     assert!(waited <= 2 * SECOND, "{waited:?}");
+}
+
+/// `AKT_TEST_NODES=100` measures a large cluster. A remote store would merge these operations into its polls.
+#[test]
+fn idle_cluster_has_little_traffic_and_few_store_operations() {
+    let nodes: u32 = std::env::var("AKT_TEST_NODES").map_or(5, |nodes| nodes.parse().unwrap());
+    let operations = Arc::new(AtomicU64::new(0));
+    let counter = Arc::clone(&operations);
+    let store = MemoryStore::new();
+    let mut sim = Simulation::new(seed(), nodes as usize, move |_, node| {
+        let counter = Arc::clone(&counter);
+        let count = move |_: &'static str| {
+            counter.fetch_add(1, Ordering::Relaxed);
+        };
+        let store = Wrapper::new(Arc::new(store.clone()), Observer(count));
+        node.grain::<Register>().store(store)
+    });
+    sim.start_all();
+    sim.run_for(3 * SECOND);
+
+    let seconds = 4;
+    let bytes_before = sim.bytes_sent();
+    operations.store(0, Ordering::Relaxed);
+    sim.run_for(seconds * SECOND);
+    let rate = |total: u64| total as f64 / f64::from(nodes * seconds);
+    let bytes = rate(sim.bytes_sent() - bytes_before);
+    let operations = rate(operations.load(Ordering::Relaxed));
+    println!("per node and second: {bytes:.0} bytes, {operations:.1} store operations");
+    assert!(bytes <= 92_500.0 && operations <= 10.0);
 }
 
 /// To a newcomer, the record of a paused node looks like that of a killed one.
