@@ -110,7 +110,9 @@ pub use __probe as probe;
 #[macro_export]
 macro_rules! __compared_by {
     ($ty:ty) => {
-        if $crate::__private::probe!(HAS_EQ, $ty) {
+        if $crate::__private::probe!(HAS_EQ, $ty) && $crate::__private::probe!(HAS_DEBUG, $ty) {
+            $crate::__private::BY_BOTH
+        } else if $crate::__private::probe!(HAS_EQ, $ty) {
             $crate::__private::BY_EQ
         } else if $crate::__private::probe!(HAS_DEBUG, $ty) {
             $crate::__private::BY_DEBUG
@@ -119,7 +121,7 @@ macro_rules! __compared_by {
         }
     };
 }
-pub use crate::wire::{BY_DEBUG, BY_EQ, BY_NOTHING};
+pub use crate::wire::{BY_BOTH, BY_DEBUG, BY_EQ, BY_NOTHING};
 pub use __compared_by as compared_by;
 
 /// Evaluates a constant of [`CheckProbe`].

@@ -107,10 +107,10 @@ pub trait MessageCodec<T> {
     ///
     /// Fails if it is known to be read as another value.
     #[doc(hidden)]
-    fn check_unchanged(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
-        Self::check_written_fields(value, encoded)?;
-        match Self::unwritten_fields(value).names.first() {
-            Some(field) => Err(unwritten::<T>(Self::NAME, field)),
+    fn check_unchanged(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {
+        Self::check_written_fields(value, encoded, made_up)?;
+        match Self::unwritten_fields(value).fields.first() {
+            Some(field) => Err(unwritten::<T>(Self::NAME, field.name)),
             None => Ok(()),
         }
     }
@@ -121,13 +121,20 @@ pub trait MessageCodec<T> {
         Unwritten::default()
     }
 
+    /// Returns two copies of `value` that have different values in an unwritten field, if the codec can make
+    /// those values up.
+    #[doc(hidden)]
+    fn copies_differing_in(_value: &T, _field: UnwrittenField) -> Option<(T, T)> {
+        None
+    }
+
     /// Like `check_unchanged`, but ignores the fields that the codec does not write.
     ///
     /// # Errors
     ///
     /// Fails if the value that is read from `encoded` would be written differently.
     #[doc(hidden)]
-    fn check_written_fields(_value: &T, _encoded: &[u8]) -> Result<(), CodecError> {
+    fn check_written_fields(_value: &T, _encoded: &[u8], _made_up: MadeUp) -> Result<(), CodecError> {
         Ok(())
     }
 
@@ -160,10 +167,31 @@ pub trait MessageCodec<T> {
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Unwritten {
-    /// Each name occurs once for each struct that has the field.
-    pub(super) names: Vec<&'static str>,
+    /// A field occurs once for each struct that has it.
+    pub(super) fields: Vec<UnwrittenField>,
     /// The value has a part that does not reveal its fields, so there may be more.
     pub(super) is_incomplete: bool,
+}
+
+/// One of the [`Unwritten`] fields.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct UnwrittenField {
+    /// The name of the nearest field around the struct, because `PartialEq` may cover only one use of a struct.
+    pub(super) within: &'static str,
+    /// The name of the struct or enum.
+    pub(super) owner: &'static str,
+    pub(super) name: &'static str,
+}
+
+/// Whether a written field may be replaced whenever the value is read, as by a new ID.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+pub enum MadeUp {
+    /// The value may come from a request, in which such a field has no value to lose.
+    Accepted,
+    /// The value is stored, and would differ after each load.
+    Refused,
 }
 
 /// Writes the output of a codec whose format is unknown, for a comparison.
@@ -267,7 +295,7 @@ where
         Ok(error) => S::Error::new(*error),
         Err(error) => S::Error::new(CodecFailure(error)),
     })?;
-    C::check_unchanged(value, &bytes).map_err(|error| S::Error::new(CodecFailure(error)))?;
+    C::check_unchanged(value, &bytes, MadeUp::Accepted).map_err(|error| S::Error::new(CodecFailure(error)))?;
     Ok(CodedResolver {
         length: bytes.len(),
         bytes: ArchivedVec::<u8>::serialize_from_slice(&bytes, out)?,
@@ -358,7 +386,7 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
 
 fn put_snapshot<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
     let mut bytes = Vec::new();
-    let written = C::encode(value, &mut bytes).and_then(|()| C::check_unchanged(value, &bytes));
+    let written = C::encode(value, &mut bytes).and_then(|()| C::check_unchanged(value, &bytes, MadeUp::Accepted));
     if let Err(error) = written {
         out.refusals.push_str(&error.to_string());
     }
@@ -380,8 +408,9 @@ fn written_for<C: MessageCodec<T>, T>(
         checked.map_err(|error| unreadable(core::any::type_name::<T>(), C::NAME, &error))?;
     }
     match read_back {
-        ReadBack::Whole => C::check_unchanged(value, &bytes)?,
-        ReadBack::WrittenFields => C::check_written_fields(value, &bytes)?,
+        ReadBack::Whole if purpose == Purpose::Storage => C::check_unchanged(value, &bytes, MadeUp::Refused)?,
+        ReadBack::Whole => C::check_unchanged(value, &bytes, MadeUp::Accepted)?,
+        ReadBack::WrittenFields => C::check_written_fields(value, &bytes, MadeUp::Accepted)?,
         ReadBack::Unchecked => {}
     }
     Ok(bytes)
@@ -404,7 +433,7 @@ pub(super) fn unwritten<T>(codec: &str, field: &str) -> CodecError {
     let name = core::any::type_name::<T>();
     let reason = format!(
         "the {codec} codec never writes `{field}` in this `{name}`; convert it to a `#[message]` type \
-         without a codec, or derive `PartialEq` and leave the field at its default"
+         without a codec, or give it a `PartialEq` that covers the field, and leave the field at its default"
     );
     reason.into()
 }

@@ -7,7 +7,7 @@ use core::fmt::Debug;
 use core::marker::PhantomData;
 
 use crate::wire::adapter::Condition;
-use crate::wire::coded::{changed, incomparable, unwritten};
+use crate::wire::coded::{MadeUp, UnwrittenField, changed, incomparable, unwritten};
 use crate::wire::contents::secret_fields;
 use crate::wire::document::Structure;
 use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
@@ -16,8 +16,19 @@ use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
 pub const BY_NOTHING: u8 = 0;
 /// The type has only `Debug`.
 pub const BY_DEBUG: u8 = 1;
-/// The type has `PartialEq`.
+/// The type has only `PartialEq`.
 pub const BY_EQ: u8 = 2;
+/// The type has `PartialEq` and `Debug`.
+pub const BY_BOTH: u8 = 3;
+
+/// What `Debug` shows for the usual defaults. A number counts only as a field, because a random ID may be an
+/// array of numbers.
+const BLANKS: [&str; 9] = [
+    "\"\"", "None", "[]", "{}", ": false", ": 0,", ": 0 }", ": 0.0,", ": 0.0 }",
+];
+
+/// Returns `true` if two values are equal by one trait.
+type Same<T> = fn(&T, &T) -> bool;
 
 /// The trait with which a type is compared, as a type.
 #[derive(Debug)]
@@ -25,40 +36,94 @@ pub struct ComparedBy<const BY: u8>;
 
 /// Compares a value with what was read back.
 pub trait Compares<T> {
-    /// Returns `true` if `read_back` gives a value that is known to differ.
-    fn differs(value: &T, read_back: impl Fn() -> Option<T>) -> bool;
-}
+    /// Compares with `PartialEq`.
+    const EQUAL: Option<Same<T>> = None;
+    /// Compares with `Debug`.
+    const SHOWN_ALIKE: Option<Same<T>> = None;
+    /// Counts the parts that `Debug` shows with a usual default.
+    const COUNT_BLANKS: Option<fn(&T) -> usize> = None;
 
-impl<T> Compares<T> for ComparedBy<BY_NOTHING> {
-    fn differs(_: &T, _: impl Fn() -> Option<T>) -> bool {
-        false
+    /// Returns `true` if `read_back` gives a value that is known to differ.
+    fn differs(value: &T, read_back: impl Fn() -> Option<T>) -> bool {
+        let same = Self::EQUAL.or(Self::SHOWN_ALIKE);
+        same.is_some_and(|same| differs_by(same, value, read_back))
+    }
+
+    /// Returns `true` if `Debug` shows that a part is read back as a default. Unlike a whole comparison, this
+    /// ignores the differences that `PartialEq` is meant to ignore, such as the scale of a decimal.
+    fn is_blanked(value: &T, read_back: impl Fn() -> Option<T>) -> bool {
+        Self::COUNT_BLANKS.is_some_and(|count| read_back().is_some_and(|copy| count(&copy) > count(value)))
     }
 }
+
+impl<T> Compares<T> for ComparedBy<BY_NOTHING> {}
 
 impl<T: Debug> Compares<T> for ComparedBy<BY_DEBUG> {
-    fn differs(value: &T, read_back: impl Fn() -> Option<T>) -> bool {
-        // Two copies of a hash table show their entries in different orders.
-        let shown = |value: &T| {
-            let mut lines: Vec<_> = format!("{value:#?}").lines().map(str::to_owned).collect();
-            lines.sort_unstable();
-            lines
-        };
-        let Some(copy) = read_back() else {
-            return false;
-        };
-        // The first copy is still alive, so the second differs from it if `Debug` shows an address.
-        let first = shown(&copy);
-        first != shown(value) && read_back().is_some_and(|second| shown(&second) == first)
-    }
+    const SHOWN_ALIKE: Option<Same<T>> = Some(is_shown_alike::<T>);
+    const COUNT_BLANKS: Option<fn(&T) -> usize> = Some(count_blanks::<T>);
 }
 
 impl<T: PartialEq> Compares<T> for ComparedBy<BY_EQ> {
-    #[allow(clippy::eq_op, reason = "a value with a NaN equals nothing")]
-    fn differs(value: &T, read_back: impl Fn() -> Option<T>) -> bool {
-        // A type that makes up a part whenever it is read, such as a new ID, equals nothing either.
-        let is_repeatable = |copy: &T| read_back().is_some_and(|second| second == *copy);
-        read_back().is_some_and(|copy| copy != *value && value == value && is_repeatable(&copy))
+    const EQUAL: Option<Same<T>> = Some(T::eq);
+}
+
+impl<T: PartialEq + Debug> Compares<T> for ComparedBy<BY_BOTH> {
+    const EQUAL: Option<Same<T>> = Some(T::eq);
+    const SHOWN_ALIKE: Option<Same<T>> = Some(is_shown_alike::<T>);
+    const COUNT_BLANKS: Option<fn(&T) -> usize> = Some(count_blanks::<T>);
+}
+
+fn is_shown_alike<T: Debug>(one: &T, other: &T) -> bool {
+    // Two copies of a hash table show their entries in different orders.
+    let shown = |value: &T| {
+        let mut lines: Vec<_> = format!("{value:#?}").lines().map(str::to_owned).collect();
+        lines.sort_unstable();
+        lines
+    };
+    shown(one) == shown(other)
+}
+
+fn count_blanks<T: Debug>(value: &T) -> usize {
+    let shown = format!("{value:?}");
+    BLANKS.iter().map(|blank| shown.matches(blank).count()).sum()
+}
+
+fn differs_by<T>(same: Same<T>, value: &T, read_back: impl Fn() -> Option<T>) -> bool {
+    read_back().is_some_and(|copy| !same(&copy, value)) && is_repeatable(same, value, read_back)
+}
+
+/// A value equals nothing if it has a NaN, if a part such as an ID is made up whenever it is read, or if `Debug`
+/// shows an address. Both copies are alive at once, so their addresses differ.
+fn is_repeatable<T>(same: Same<T>, value: &T, read_back: impl Fn() -> Option<T>) -> bool {
+    let copies = read_back().zip(read_back());
+    copies.is_some_and(|(first, second)| same(&first, &second)) && same(value, value)
+}
+
+/// Fails if `field` is set, or if no comparison of the type can tell. `PartialEq` has found no difference.
+fn check_unset<T, C: MessageCodec<T>, By: Compares<T>>(
+    value: &T,
+    field: UnwrittenField,
+    read_back: impl Fn() -> Option<T> + Copy,
+) -> Result<(), CodecError> {
+    let is_usable = |same: &Same<T>| is_repeatable(*same, value, read_back);
+    let equal = By::EQUAL.filter(is_usable);
+    let copies = C::copies_differing_in(value, field);
+    let covers_field = |same: &Same<T>| copies.as_ref().is_some_and(|(one, other)| !same(one, other));
+
+    let is_set = if equal.as_ref().is_some_and(covers_field) {
+        false
+    } else if let Some(alike) = By::SHOWN_ALIKE.filter(covers_field).filter(is_usable) {
+        differs_by(alike, value, read_back)
+    } else if copies.is_none() && equal.is_some() {
+        // The field's type needs a particular syntax, so nothing shows that `PartialEq` ignores it.
+        By::is_blanked(value, read_back)
+    } else {
+        return Err(unwritten::<T>(C::NAME, field.name));
+    };
+    if is_set {
+        return Err(changed::<T>(C::NAME));
     }
+    Ok(())
 }
 
 /// A comparison that can show whether `Display` has written the whole of a `T`.
@@ -72,6 +137,8 @@ pub trait ComparesText<T>: Compares<T> {}
 impl<T: Debug> ComparesText<T> for ComparedBy<BY_DEBUG> {}
 
 impl<T: PartialEq> ComparesText<T> for ComparedBy<BY_EQ> {}
+
+impl<T: PartialEq + Debug> ComparesText<T> for ComparedBy<BY_BOTH> {}
 
 /// Visits the messages in a value, if the condition says that `T` is a wire type.
 pub trait Visits<T> {
@@ -119,7 +186,7 @@ where
         C::check_encoded(value, encoded)
     }
 
-    fn check_unchanged(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
+    fn check_unchanged(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {
         let read_back = || C::decode(encoded).ok();
         // `PartialEq` may compare only an ID, so it does not vouch for the secrets.
         let secrets_of = |value: &T| secret_fields(|out| Self::visit(value, out));
@@ -128,29 +195,38 @@ where
             return Err(changed::<T>(C::NAME));
         }
 
-        if BY != BY_EQ {
-            C::check_written_fields(value, encoded)?;
-            // Each secret is among these fields. Nothing shows whether a further one is set.
-            let found = C::unwritten_fields(value);
-            if let Some(field) = found.names.get(secrets.len()) {
-                return Err(unwritten::<T>(C::NAME, field));
-            }
-            // `Debug` also shows the caches that serde skips, so it is asked only if serde cannot tell.
-            if !found.is_incomplete {
-                return Ok(());
-            }
-            if BY == BY_NOTHING && !HAS_SCHEMA {
-                return Err(incomparable::<T>(C::NAME));
+        C::check_written_fields(value, encoded, made_up)?;
+        let equal = <ComparedBy<BY> as Compares<T>>::EQUAL;
+        if equal.is_some_and(|equal| differs_by(equal, value, read_back)) {
+            return Err(changed::<T>(C::NAME));
+        }
+
+        // Each secret is among these fields, and has been compared.
+        let mut found = C::unwritten_fields(value);
+        if found.fields.len() > secrets.len() {
+            found.fields.sort_unstable();
+            found.fields.dedup();
+            for field in found.fields {
+                check_unset::<T, C, ComparedBy<BY>>(value, field, read_back)?;
             }
         }
-        if ComparedBy::<BY>::differs(value, read_back) {
+
+        // `Debug` also shows the caches that serde skips, so it is asked only if serde cannot tell.
+        if !found.is_incomplete {
+            return Ok(());
+        }
+        if BY == BY_NOTHING && !HAS_SCHEMA {
+            return Err(incomparable::<T>(C::NAME));
+        }
+        let differs = BY == BY_DEBUG && ComparedBy::<BY>::differs(value, read_back);
+        if differs || ComparedBy::<BY>::is_blanked(value, read_back) {
             return Err(changed::<T>(C::NAME));
         }
         Ok(())
     }
 
-    fn check_written_fields(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
-        C::check_written_fields(value, encoded)
+    fn check_written_fields(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {
+        C::check_written_fields(value, encoded, made_up)
     }
 
     fn visit(value: &T, out: &mut NamedWriter<'_>) {

@@ -5,7 +5,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::nulls::{check_somes, visit_parts};
-use crate::wire::coded::Unwritten;
+use crate::wire::coded::{MadeUp, Unwritten, UnwrittenField};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::{Cbor, CodecError, MessageCodec, NamedWriter};
 
@@ -46,12 +46,16 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         }
     }
 
-    fn check_written_fields(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
-        super::compare::check_written_fields::<Self, T>(value, encoded)
+    fn check_written_fields(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {
+        super::compare::check_written_fields::<Self, T>(value, encoded, made_up)
     }
 
     fn unwritten_fields(value: &T) -> Unwritten {
         super::unwritten::unwritten_fields(value)
+    }
+
+    fn copies_differing_in(value: &T, field: UnwrittenField) -> Option<(T, T)> {
+        super::unwritten::copies_differing_in(value, field)
     }
 
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {

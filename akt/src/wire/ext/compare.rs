@@ -7,7 +7,7 @@ use core::fmt::Display;
 
 use serde::ser::{self, Serialize, Serializer};
 
-use crate::wire::coded::changed;
+use crate::wire::coded::{MadeUp, changed};
 use crate::wire::contents::comparable;
 use crate::wire::{CodecError, CodedOrder, MessageCodec, NamedWriter, Purpose};
 
@@ -31,6 +31,7 @@ pub(super) fn to_value<T: Serialize>(value: &T) -> Result<Value, CodecError> {
 pub(super) fn check_written_fields<C: MessageCodec<T>, T: Serialize>(
     value: &T,
     encoded: &[u8],
+    made_up: MadeUp,
 ) -> Result<(), CodecError> {
     let Ok(copy) = C::decode(encoded) else {
         return Ok(());
@@ -41,11 +42,17 @@ pub(super) fn check_written_fields<C: MessageCodec<T>, T: Serialize>(
     }
 
     // The bytes also differ if a hash table has another order.
-    let written = |value: &T| comparable(|out| drop(put_comparable(value, out)));
-    let first = written(&copy);
-    // A type that makes up a part whenever it is read, such as a new ID, equals nothing.
-    let is_repeatable = || C::decode(encoded).is_ok_and(|second| written(&second) == first);
-    if written(value) != first && is_repeatable() {
+    let original = to_value(value)?;
+    let first = to_value(&copy)?;
+    if original.is_same(&first) {
+        return Ok(());
+    }
+    let is_changed = match made_up {
+        // A part that `Serialize` itself makes up, such as the current time, is no part of the value.
+        MadeUp::Refused if original.is_same(&to_value(value)?) => true,
+        _ => original.differs_from(&first, &to_value(&C::decode(encoded)?)?),
+    };
+    if is_changed {
         return Err(changed::<T>(C::NAME));
     }
     Ok(())
@@ -87,6 +94,34 @@ pub(super) struct Field {
 }
 
 impl Value {
+    fn is_same(&self, other: &Self) -> bool {
+        let bytes = |value: &Self| comparable(|out| out.inside_codec(|out| value.put(out)));
+        bytes(self) == bytes(other)
+    }
+
+    /// Returns `true` if the value differs from two copies in a part on which the copies agree.
+    fn differs_from(&self, first: &Self, second: &Self) -> bool {
+        if first.is_same(second) {
+            return !self.is_same(first);
+        }
+        let [own, first, second] = [self, first, second].map(Self::parts);
+        if own.len() != first.len() || own.len() != second.len() {
+            return false;
+        }
+        let mut parts = own.into_iter().zip(first).zip(second);
+        parts.any(|((own, first), second)| own.differs_from(first, second))
+    }
+
+    /// Returns the parts that have the same position in each copy.
+    fn parts(&self) -> Vec<&Self> {
+        match self {
+            Self::Some(value) => vec![&**value],
+            Self::List(items) => items.iter().collect(),
+            Self::Fields(fields) => fields.named.iter().map(|field| &field.value).collect(),
+            _ => Vec::new(),
+        }
+    }
+
     fn put(&self, out: &mut NamedWriter<'_>) {
         match self {
             Self::Nothing => out.none(),

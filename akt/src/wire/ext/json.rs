@@ -15,7 +15,7 @@ use super::nulls::{Floats, check_somes, hidden_somes, visit_parts};
 use crate::base::limits::JSON_CODEC_DEPTH;
 use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
-use crate::wire::coded::{Unwritten, put_by};
+use crate::wire::coded::{MadeUp, Unwritten, UnwrittenField, put_by};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::probed::{ComparedBy, Compares, Probed, Visits};
 use crate::wire::{CodecError, CodedField, Json, MessageCodec, NamedWriter};
@@ -60,11 +60,11 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
         Ok(serde_json::from_slice(bytes)?)
     }
 
-    fn check_written_fields(value: &T, encoded: &[u8]) -> Result<(), CodecError> {
+    fn check_written_fields(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {
         if type_name::<T>() == type_name::<Value>() {
             return Ok(());
         }
-        super::compare::check_written_fields::<Self, T>(value, encoded)
+        super::compare::check_written_fields::<Self, T>(value, encoded, made_up)
     }
 
     fn unwritten_fields(value: &T) -> Unwritten {
@@ -72,6 +72,10 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
             return Unwritten::default();
         }
         super::unwritten::unwritten_fields(value)
+    }
+
+    fn copies_differing_in(value: &T, field: UnwrittenField) -> Option<(T, T)> {
+        super::unwritten::copies_differing_in(value, field)
     }
 
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {

@@ -10,6 +10,8 @@ mod json;
 mod nulls;
 #[cfg(feature = "protobuf")]
 mod protobuf;
+#[cfg(any(feature = "cbor", feature = "json"))]
+mod sample;
 pub(super) mod text;
 #[cfg(any(feature = "cbor", feature = "json"))]
 mod unwritten;

@@ -3,6 +3,8 @@
 //! Only `Deserialize` names such a field, so the value is read back from serde's data model, and each struct's
 //! list of names is compared with what was written. serde hides that list inside a flattened field and inside
 //! an enum that is untagged or internally tagged.
+//!
+//! The same reader can set such a field, which shows whether the type's `PartialEq` or `Debug` covers it.
 
 use core::cell::RefCell;
 use core::mem::discriminant;
@@ -14,24 +16,50 @@ use serde::de::{
 };
 
 use super::compare::{Fields, Value, to_value};
-use crate::wire::coded::Unwritten;
+use super::sample::Sample;
+use crate::wire::coded::{Unwritten, UnwrittenField};
 
 pub(super) fn unwritten_fields<T: Serialize + DeserializeOwned>(value: &T) -> Unwritten {
     let found = RefCell::default();
     // The codec reports a value that cannot be written or read.
     if let Ok(value) = &to_value(value) {
-        drop(T::deserialize(Reader {
-            value,
-            found: &found,
-        }));
+        drop(read::<T>(value, &found, None));
     }
     found.into_inner()
+}
+
+pub(super) fn copies_differing_in<T: Serialize + DeserializeOwned>(
+    value: &T,
+    field: UnwrittenField,
+) -> Option<(T, T)> {
+    let value = to_value(value).ok()?;
+    let copy = |sample| read(&value, &RefCell::default(), Some(&(field, sample)));
+    let [first, second] = Sample::BOTH.map(copy);
+    first.zip(second)
+}
+
+fn read<T: DeserializeOwned>(
+    value: &Value,
+    found: &RefCell<Unwritten>,
+    supplied: Option<&(UnwrittenField, Sample)>,
+) -> Option<T> {
+    let reader = Reader {
+        value,
+        within: "",
+        found,
+        supplied,
+    };
+    T::deserialize(reader).ok()
 }
 
 #[derive(Clone, Copy)]
 struct Reader<'a> {
     value: &'a Value,
+    /// The name of the nearest field around the value.
+    within: &'static str,
     found: &'a RefCell<Unwritten>,
+    /// An unwritten field that is read anyway, and its input.
+    supplied: Option<&'a (UnwrittenField, Sample)>,
 }
 
 impl<'a> Reader<'a> {
@@ -41,7 +69,13 @@ impl<'a> Reader<'a> {
 
     fn entries(self, fields: &'a Fields) -> impl de::MapAccess<'a, Error = Error> {
         let written = fields.named.iter().filter(|field| !field.is_skipped);
-        MapDeserializer::new(written.map(move |field| (field.name, self.of(&field.value))))
+        MapDeserializer::new(written.map(move |field| {
+            let reader = Self {
+                within: field.name,
+                ..self.of(&field.value)
+            };
+            (field.name, reader)
+        }))
     }
 
     /// Reads a struct, or a variant with named fields.
@@ -57,7 +91,8 @@ impl<'a> Reader<'a> {
                 entries: self.entries(written),
                 written,
                 unchecked: read,
-                found: self.found,
+                reader: self,
+                sample: None,
             }),
             Value::Fields(written) => visitor.visit_map(self.entries(written)),
             _ => self.deserialize_any(visitor),
@@ -212,16 +247,20 @@ struct FieldReader<'a, M> {
     written: &'a Fields,
     /// The names that the type reads, with their aliases. It is empty once they have been compared.
     unchecked: &'static [&'static str],
-    found: &'a RefCell<Unwritten>,
+    reader: Reader<'a>,
+    /// The input of the supplied field, between the reads of its key and its value.
+    sample: Option<Sample>,
 }
 
 impl<'a, M> FieldReader<'a, M> {
     /// `K` is the enum with which a derived impl identifies a field. An alias has the variant of its field.
-    fn compare_names<K: Deserialize<'a>>(&mut self) {
+    ///
+    /// Returns the name of the supplied field, if this struct has it.
+    fn compare_names<K: Deserialize<'a>>(&mut self) -> Option<&'static str> {
         let read = core::mem::take(&mut self.unchecked);
         let written = || self.written.named.iter().map(|field| field.name);
         if read.iter().all(|name| written().any(|it| it == *name)) {
-            return;
+            return None;
         }
 
         let identify = |name: &'static str| {
@@ -229,13 +268,27 @@ impl<'a, M> FieldReader<'a, M> {
             key.ok().map(|key| discriminant(&key))
         };
         let mut known: Vec<_> = written().map(identify).collect();
-        for name in read {
-            let field = identify(name);
-            if !known.contains(&field) {
-                known.push(field);
-                self.found.borrow_mut().names.push(name);
+        let mut supplied_name = None;
+        for &name in read {
+            let identity = identify(name);
+            if known.contains(&identity) {
+                continue;
+            }
+            known.push(identity);
+            let field = UnwrittenField {
+                within: self.reader.within,
+                owner: self.written.owner,
+                name,
+            };
+            self.reader.found.borrow_mut().fields.push(field);
+            if let Some((supplied, sample)) = self.reader.supplied
+                && *supplied == field
+            {
+                self.sample = Some(*sample);
+                supplied_name = Some(name);
             }
         }
+        supplied_name
     }
 }
 
@@ -243,8 +296,10 @@ impl<'a, M: de::MapAccess<'a, Error = Error>> de::MapAccess<'a> for FieldReader<
     type Error = Error;
 
     fn next_key<K: Deserialize<'a>>(&mut self) -> Result<Option<K>, Error> {
-        self.compare_names::<K>();
-        self.entries.next_key()
+        match self.compare_names::<K>() {
+            Some(name) => K::deserialize(name.into_deserializer()).map(Some),
+            None => self.entries.next_key(),
+        }
     }
 
     fn next_key_seed<S: DeserializeSeed<'a>>(
@@ -255,6 +310,9 @@ impl<'a, M: de::MapAccess<'a, Error = Error>> de::MapAccess<'a> for FieldReader<
     }
 
     fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Result<S::Value, Error> {
-        self.entries.next_value_seed(seed)
+        match self.sample.take() {
+            Some(sample) => seed.deserialize(sample),
+            None => self.entries.next_value_seed(seed),
+        }
     }
 }

@@ -2,6 +2,7 @@
 
 mod checks;
 mod codecs;
+mod comparisons;
 mod doors;
 mod lossy;
 pub mod oracle;
