@@ -57,12 +57,12 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     let if_derived = if_derived.finish();
     let if_derived = if_derived.map(|it| expand::message::serde::if_derived_above(&model, &it));
     item = expand::message::aliases::item(item, &model);
+    item = expand::message::serde::item(item, &model);
     let serde_impls = (errors.is_none())
         .then(|| expand::message::checks::wrap_serde_impls(&mut item, &model))
         .flatten();
     let debug = expand::message::debug::replace_derive(&mut item, &model);
     let item = if let (true, Some(codec)) = (archivable, &model.codec) {
-        let item = expand::message::serde::item(item, &model);
         let archived = expand::codec::archived(&model, codec);
         quote!(#item #archived)
     } else if archivable {

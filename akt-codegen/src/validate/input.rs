@@ -83,6 +83,14 @@ pub(crate) fn with_derive_above(model: &Message, diagnostics: &mut Diagnostics) 
             "move `#[message]` above the derives",
         );
     }
+    if let Some(check) = &model.check {
+        diagnostics.report(
+            &Code::SERDE_BYPASSED,
+            check,
+            format!("serde would not run the check of `{ident}`"),
+            "move `#[message]` above the derives",
+        );
+    }
     super::serde::skips_with_derive_above(model, diagnostics);
 }
 

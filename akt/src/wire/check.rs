@@ -3,8 +3,11 @@
 //! Decoding never runs them, because a stored value must stay readable after its type's check has become
 //! stricter. Instead, the code that receives a value from outside calls [`check_input`]. That finds
 //! the checked parts at any depth by writing the value into a buffer that keeps no bytes.
+//!
+//! Other code, such as an extractor of axum, reads outside values with a derived `Deserialize` impl. So that impl
+//! runs the check, except inside [`without_checks`], with which akt decodes.
 
-use core::cell::RefCell;
+use core::cell::{Cell, RefCell};
 use core::fmt::Display;
 use core::marker::PhantomData;
 
@@ -66,7 +69,7 @@ impl<T: serde::Serialize + serde::de::DeserializeOwned> CheckProbe<T> {
     /// For a grain's key, whose `Deserialize` impl may validate or normalize.
     pub const READ_KEY: Option<ReadKey<T>> = Some(|key| {
         let json = serde_json::to_vec(key).map_err(|error| error.to_string())?;
-        serde_json::from_slice(&json).map_err(|error| error.to_string())
+        without_checks(|| serde_json::from_slice(&json)).map_err(|error| error.to_string())
     });
 }
 
@@ -86,6 +89,36 @@ thread_local! {
     /// The outcome so far, while a serde value is searched for messages with checks. The `Serialize` impls
     /// of the types in between have no other way to pass it on.
     static SEARCH: RefCell<Option<Result<(), EncodeError>>> = const { RefCell::new(None) };
+
+    /// Set while akt decodes a value with foreign code, which cannot pass that on to a `Deserialize` impl.
+    static IS_DECODING: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs code that may call a `Deserialize` impl, for a value that is stored or that akt checks itself.
+pub(super) fn without_checks<R>(decode: impl FnOnce() -> R) -> R {
+    /// Also restores the flag after a panic, which would leave the checks off for this thread.
+    struct Restore(bool);
+
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            IS_DECODING.set(self.0);
+        }
+    }
+
+    let _outer = Restore(IS_DECODING.replace(true));
+    decode()
+}
+
+/// Runs a message's check at the end of its `Deserialize` impl, unless akt is decoding.
+///
+/// # Errors
+///
+/// Returns the check's error.
+pub fn check_deserialized<T, E>(value: T, check: impl FnOnce(&T) -> Result<(), E>) -> Result<T, E> {
+    if !IS_DECODING.get() {
+        check(&value)?;
+    }
+    Ok(value)
 }
 
 /// Runs `work` with this state of the search, and returns the state that it leaves.

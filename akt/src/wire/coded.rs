@@ -14,6 +14,7 @@ use rkyv::ser::{Allocator, Writer};
 use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Deserialize, Place, Portable};
 
+use crate::wire::check::without_checks;
 use crate::wire::contents::comparable;
 use crate::wire::differences;
 use crate::wire::document::Structure;
@@ -98,7 +99,7 @@ pub trait MessageCodec<T> {
     /// Fails if it cannot.
     #[doc(hidden)]
     fn check_encoded(_value: &T, encoded: &[u8]) -> Result<(), CodecError> {
-        Self::decode(encoded).map(drop)
+        without_checks(|| Self::decode(encoded)).map(drop)
     }
 
     /// Checks that `encoded` is read as `value`, before it is stored or sent.
@@ -322,7 +323,7 @@ pub(super) fn deserialize_by<C: MessageCodec<T>, T, E: Source>(
 }
 
 fn decode_noting_ignored<C: MessageCodec<T>, T>(bytes: &[u8]) -> Result<T, CodecError> {
-    let value = C::decode(bytes)?;
+    let value = without_checks(|| C::decode(bytes))?;
     if let Some(structure) = C::STRUCTURE
         && differences::is_searching_codecs()
         && let Ok(known) = written::<C, T>(&value)
@@ -333,7 +334,7 @@ fn decode_noting_ignored<C: MessageCodec<T>, T>(bytes: &[u8]) -> Result<T, Codec
 }
 
 fn meaning<C: MessageCodec<T>, T>(bytes: &[u8]) -> Option<Vec<u8>> {
-    let value = C::decode(bytes).ok()?;
+    let value = without_checks(|| C::decode(bytes)).ok()?;
     Some(comparable(|out| drop(C::put_comparable(&value, out))))
 }
 

@@ -117,7 +117,7 @@ pub use self::{
     adapter::cause::Unserializable,
     adapter::via::{ViaList, ViaMap, ViaSerde, ViaText},
     adapter::{Either, ForeignProbe, Leaf, NotForeign, StandIn, generic_field::GenericField},
-    check::{CheckProbe, NotChecked, check_serialized},
+    check::{CheckProbe, NotChecked, check_deserialized, check_serialized},
     codec::{WireDecoder, WireEncoder, WireValidator},
     coded::{
         ArchivedCoded, Coded, CodedResolver, describe_coded, put_coded, resolve_coded,

@@ -7,6 +7,7 @@ use core::fmt::Debug;
 use core::marker::PhantomData;
 
 use crate::wire::adapter::Condition;
+use crate::wire::check::without_checks;
 use crate::wire::coded::{MadeUp, UnwrittenField, changed, incomparable, unwritten};
 use crate::wire::contents::secret_fields;
 use crate::wire::document::Structure;
@@ -187,7 +188,7 @@ where
     }
 
     fn check_unchanged(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {
-        let read_back = || C::decode(encoded).ok();
+        let read_back = || without_checks(|| C::decode(encoded)).ok();
         // `PartialEq` may compare only an ID, so it does not vouch for the secrets.
         let secrets_of = |value: &T| secret_fields(|out| Self::visit(value, out));
         let secrets = secrets_of(value);

@@ -2,11 +2,12 @@
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, format_ident, quote};
-use syn::{DeriveInput, parse_quote};
+use syn::{DeriveInput, Path, parse_quote};
 
+use super::serde_bounds::{Side, derived_generics};
 use crate::expand::conversion::check_message;
 use crate::model::message::{Field, Message, Shape};
-use crate::syntax::mentions;
+use crate::model::serde::{DERIVES_DESERIALIZE, DERIVES_SERIALIZE, PRESUMED};
 
 /// Generates the statement of `Schema::describe`.
 pub(super) fn described(model: &Message) -> Option<TokenStream> {
@@ -28,69 +29,107 @@ pub(super) fn after_put(model: &Message) -> TokenStream {
 /// Generates the statements that check the message itself, and not its fields.
 fn own_checks(model: &Message) -> TokenStream {
     let conversion = check_message(model);
-    let check = model.check.as_ref();
-    let check = check.map(|check| quote!(__out.check(self, #check);));
+    let check = declared_check(model);
     quote!(#conversion #check)
 }
 
-/// Makes a derived `Serialize` run the message's checks when akt searches a codec's value for them. Only
-/// serde can find a message inside a plain serde type.
+fn declared_check(model: &Message) -> Option<TokenStream> {
+    let check = model.check.as_ref();
+    check.map(|check| quote!(__out.check(self, #check);))
+}
+
+/// Makes a derived `Deserialize` run the message's check, and a derived `Serialize` run its checks when akt
+/// searches a codec's value for them. Only serde can find a message inside a plain serde type.
 ///
 /// With `remote = "Self"`, serde's derives generate inherent functions, which the returned impls call.
 pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Option<TokenStream> {
-    let checks = own_checks(model);
-    let mut options = model.serde.iter();
-    let is_unusual = options.any(|it| it.key == "crate" || it.key == "remote");
-    if checks.is_empty() || is_unusual || !model.generics.params.is_empty() {
-        return None;
-    }
-    let mut input = syn::parse2::<DeriveInput>(item.clone()).ok()?;
-    let lists = |attribute: &str, name: &str| {
-        let mut lists = input
-            .attrs
-            .iter()
-            .filter(|it| it.path().is_ident(attribute));
-        lists.any(|it| mentions(&it.meta.to_token_stream(), &|ident| ident == name))
+    let is_generic = !model.generics.params.is_empty();
+    // The check of a conversion needs the bounds of `Schema`, and the codec has applied the conversion anyway.
+    let checks = if is_generic {
+        declared_check(model)?
+    } else {
+        own_checks(model)
     };
-    if !lists("derive", "Serialize") || lists("cfg_attr", "Deserialize") {
+    let derive = |key| model.serde_option(key).filter(|it| it.value != PRESUMED);
+    let writes = derive(DERIVES_SERIALIZE);
+    let reads = derive(DERIVES_DESERIALIZE);
+    let is_needed = writes.is_some() || (reads.is_some() && model.check.is_some());
+    // rustc has resolved the `cfg_attr` of an item before it calls the macro.
+    let is_conditional = writes.iter().chain(&reads).any(|it| !it.conditions.is_empty());
+    if checks.is_empty() || !is_needed || is_conditional || model.serde_option("remote").is_some() {
         return None;
     }
 
-    let akt = &model.akt;
-    let ident = &model.ident;
-    let deserialize = lists("derive", "Deserialize").then(|| {
+    let import = match model.serde_option("crate") {
+        Some(option) => {
+            let path = syn::parse_str::<Path>(&option.value).ok()?;
+            quote!(use #path as __serde;)
+        }
+        None => quote!(extern crate serde as __serde;),
+    };
+    // If the bounds of an inherent function did not hold, an impl would call itself. This makes that ambiguous.
+    let guard = is_generic.then(|| {
         quote! {
-            #[automatically_derived]
-            impl<'__de> __serde::Deserialize<'__de> for #ident {
-                fn deserialize<__D: __serde::Deserializer<'__de>>(
-                    __input: __D,
-                ) -> ::core::result::Result<Self, __D::Error> {
-                    Self::deserialize(__input)
-                }
+            trait __NeedsSerdeBoundAttribute {
+                fn serialize() {}
+                fn deserialize() {}
             }
+            impl<__T> __NeedsSerdeBoundAttribute for __T {}
         }
     });
+    let serialize = writes.map(|_| serialize_impl(model, &checks));
+    let deserialize = reads.map(|_| deserialize_impl(model));
+
+    let mut input = syn::parse2::<DeriveInput>(item.clone()).ok()?;
     input.attrs.push(parse_quote!(#[serde(remote = "Self")]));
     *item = input.into_token_stream();
     let conditions = &model.forwarded.conditions;
-    Some(quote! {
-        #conditions
-        const _: () = {
-            extern crate serde as __serde;
-            #[automatically_derived]
-            impl __serde::Serialize for #ident {
-                fn serialize<__S: __serde::Serializer>(
-                    &self,
-                    __serializer: __S,
-                ) -> ::core::result::Result<__S::Ok, __S::Error> {
-                    let __written = Self::serialize(self, __serializer);
-                    #akt::check_serialized(|__out| { #checks });
-                    __written
-                }
+    Some(quote!(#conditions const _: () = { #import #guard #serialize #deserialize };))
+}
+
+fn serialize_impl(model: &Message, checks: &TokenStream) -> TokenStream {
+    let Message { akt, ident, .. } = model;
+    let generics = derived_generics(model, Side::Serialize);
+    let (declared, used, clause) = generics.split_for_impl();
+    quote! {
+        #[automatically_derived]
+        impl #declared __serde::Serialize for #ident #used #clause {
+            fn serialize<__S: __serde::Serializer>(
+                &self,
+                __serializer: __S,
+            ) -> ::core::result::Result<__S::Ok, __S::Error> {
+                let __written = Self::serialize(self, __serializer);
+                #akt::check_serialized(|__out| { #checks });
+                __written
             }
-            #deserialize
-        };
-    })
+        }
+    }
+}
+
+fn deserialize_impl(model: &Message) -> TokenStream {
+    let Message { akt, ident, .. } = model;
+    let mut generics = derived_generics(model, Side::Deserialize);
+    // The user's `bound` attributes have this name for the lifetime.
+    generics.params.insert(0, parse_quote!('de));
+    let (declared, _, clause) = generics.split_for_impl();
+    let (_, used, _) = model.generics.split_for_impl();
+    let body = match &model.check {
+        Some(check) => quote! {
+            #akt::check_deserialized(Self::deserialize(__input)?, #check)
+                .map_err(__serde::de::Error::custom)
+        },
+        None => quote!(Self::deserialize(__input)),
+    };
+    quote! {
+        #[automatically_derived]
+        impl #declared __serde::Deserialize<'de> for #ident #used #clause {
+            fn deserialize<__D: __serde::Deserializer<'de>>(
+                __input: __D,
+            ) -> ::core::result::Result<Self, __D::Error> {
+                #body
+            }
+        }
+    }
 }
 
 /// Generates the statement that visits the fields of a type with a codec, whose `put` does not.

@@ -10,6 +10,7 @@ mod keys;
 pub(crate) mod named;
 mod parameters;
 pub(crate) mod serde;
+mod serde_bounds;
 
 use proc_macro2::{Literal, Span, TokenStream};
 use quote::quote;

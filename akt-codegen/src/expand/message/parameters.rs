@@ -141,7 +141,7 @@ fn type_of(argument: &GenericArgument) -> Option<&Type> {
 }
 
 /// Moves the arguments of each `PhantomData<…>` to `phantoms` and returns the remaining tokens.
-fn without_phantoms(ty: TokenStream, phantoms: &mut TokenStream) -> TokenStream {
+pub(super) fn without_phantoms(ty: TokenStream, phantoms: &mut TokenStream) -> TokenStream {
     let mut kept = TokenStream::new();
     // `depth` counts open brackets inside a `PhantomData`. `begins` is set between its name and its
     // `<`.

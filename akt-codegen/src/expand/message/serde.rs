@@ -100,7 +100,7 @@ pub(crate) fn item(item: TokenStream, model: &Message) -> TokenStream {
 }
 
 /// Returns `true` if the parameter has a `DeserializeOwned` bound.
-fn is_owned(model: &Message, parameter: &Ident) -> bool {
+pub(super) fn is_owned(model: &Message, parameter: &Ident) -> bool {
     let reads = |bounds: TokenStream| mentions(&bounds, &|ident| ident == "DeserializeOwned");
     let declared = model
         .generics

@@ -15,6 +15,7 @@ use rkyv::{Archive, Archived, Deserialize, Place, Serialize};
 
 use super::containers::put_nested;
 use super::{Adapter, Condition};
+use crate::wire::check::without_checks;
 use crate::wire::ext::text::{AsText, TextForm};
 use crate::wire::probed::{ComparedBy, Compares, ComparesText, Visits};
 use crate::wire::{
@@ -43,12 +44,17 @@ impl<T: Display + FromStr<Err: Display> + Send + 'static> TextForm for Parsed<T>
     }
 
     fn from_text(text: &str) -> Option<Self> {
-        text.parse().ok().map(Self)
+        parse(text).ok().map(Self)
     }
 
     fn refusal(text: &str) -> Option<String> {
-        text.parse::<T>().err().map(|error| error.to_string())
+        parse::<T>(text).err().map(|error| error.to_string())
     }
+}
+
+/// A `FromStr` impl may call `Deserialize`.
+fn parse<T: FromStr>(text: &str) -> Result<T, T::Err> {
+    without_checks(|| text.parse())
 }
 
 /// A `Display` impl has rounded a value of the named type, or left out a part.
@@ -102,7 +108,7 @@ where
 
     fn borrowed(value: &T) -> Displayed {
         let text = value.to_string();
-        let is_lossy = ComparedBy::<BY>::differs(value, || text.parse().ok());
+        let is_lossy = ComparedBy::<BY>::differs(value, || parse(&text).ok());
         let loss = is_lossy.then(|| LossyText(core::any::type_name::<T>()));
         Displayed { text, loss }
     }
@@ -125,7 +131,7 @@ where
             None => {}
         }
         // A state with such a value could never be loaded again.
-        if out.purpose() == Purpose::Storage && text.parse::<T>().is_err() {
+        if out.purpose() == Purpose::Storage && parse::<T>(&text).is_err() {
             let name = core::any::type_name::<T>();
             let reason = format!("`{name}` cannot parse what its `Display` impl has written");
             out.fail(EncodeError::Failed(reason.into()));

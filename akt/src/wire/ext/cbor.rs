@@ -5,6 +5,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::nulls::{check_somes, visit_parts};
+use crate::wire::check::without_checks;
 use crate::wire::coded::{MadeUp, Unwritten, UnwrittenField};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::{Cbor, CodecError, MessageCodec, NamedWriter};
@@ -38,7 +39,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
 
     fn decode(bytes: &[u8]) -> Result<T, CodecError> {
         let mut rest = bytes;
-        let value = ciborium::from_reader(&mut rest)?;
+        let value = without_checks(|| ciborium::from_reader(&mut rest))?;
         if rest.is_empty() {
             Ok(value)
         } else {

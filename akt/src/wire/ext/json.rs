@@ -15,6 +15,7 @@ use super::nulls::{Floats, check_somes, hidden_somes, visit_parts};
 use crate::base::limits::JSON_CODEC_DEPTH;
 use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
+use crate::wire::check::without_checks;
 use crate::wire::coded::{MadeUp, Unwritten, UnwrittenField, put_by};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::probed::{ComparedBy, Compares, Probed, Visits};
@@ -55,9 +56,9 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
             && marks.iter().all(|mark| *mark == SOME)
         {
             let somes = u8::try_from(marks.len())?;
-            return Ok(T::deserialize(NestedNull { somes })?);
+            return Ok(without_checks(|| T::deserialize(NestedNull { somes }))?);
         }
-        Ok(serde_json::from_slice(bytes)?)
+        Ok(without_checks(|| serde_json::from_slice(bytes))?)
     }
 
     fn check_written_fields(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {

@@ -17,6 +17,7 @@ use serde::de::{
 
 use super::compare::{Fields, Value, to_value};
 use super::sample::Sample;
+use crate::wire::check::without_checks;
 use crate::wire::coded::{Unwritten, UnwrittenField};
 
 pub(super) fn unwritten_fields<T: Serialize + DeserializeOwned>(value: &T) -> Unwritten {
@@ -49,7 +50,7 @@ fn read<T: DeserializeOwned>(
         found,
         supplied,
     };
-    T::deserialize(reader).ok()
+    without_checks(|| T::deserialize(reader)).ok()
 }
 
 #[derive(Clone, Copy)]

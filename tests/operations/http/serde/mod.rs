@@ -4,6 +4,7 @@ mod checks;
 mod codecs;
 mod comparisons;
 mod doors;
+mod extractors;
 mod lossy;
 pub mod oracle;
 mod renames;

@@ -3,6 +3,7 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::wire::check::without_checks;
 use crate::wire::serde_info::{ReadJson, WriteJson};
 use crate::wire::{AlignedBuffer, EncodeError, NamedReader, Schema, SerdeError, SerdeProbe, Wire};
 
@@ -31,7 +32,8 @@ fn read<T: Schema + DeserializeOwned>(json: &str) -> Result<AlignedBuffer, Serde
     let mut input = serde_json::Deserializer::from_str(json);
     // The request's nesting is bounded, and the parser has chosen a stack for it.
     input.disable_recursion_limit();
-    let value: T = serde_path_to_error::deserialize(&mut input).map_err(located)?;
+    // The route runs the checks later, together with those of the types around this one.
+    let value: T = without_checks(|| serde_path_to_error::deserialize(&mut input)).map_err(located)?;
     let mut encoded = AlignedBuffer::new();
     match value.encode_named(None, &mut encoded) {
         Ok(()) => Ok(encoded),
