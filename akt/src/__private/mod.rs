@@ -71,8 +71,8 @@ pub use crate::wire::{
     serialize_coded, stored_part_of, take_coded, text,
 };
 pub use crate::wire::{
-    CheckProbe, ConvertsBack, NotChecked, Probed, check_deserialized, check_serialized, convert, copy_message,
-    normalize_key,
+    CheckProbe, ConvertsBack, NotChecked, Probed, check_deserialized, check_serialized, convert,
+    copy_message, normalize_key,
 };
 pub use crate::wire::{
     Either, ErrorProbe, Failure, NeverRefuses, NotAnError, Unserializable, ViaList, ViaMap,

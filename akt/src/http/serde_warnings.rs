@@ -1,4 +1,5 @@
-//! Refuses the types whose skipped fields a route would carry, and warns of other serde declarations and renames that have no effect on the JSON of a route.
+//! Refuses the types whose skipped fields a route would carry or whose serde impls it would miss, and warns of
+//! serde declarations for a direction in which a type has no impl.
 
 use std::collections::BTreeSet;
 
@@ -24,7 +25,7 @@ impl Api {
             outputs.extend(kind.broadcasts.values().map(|broadcast| &broadcast.item));
         }
         for (roots, direction) in [(inputs, Direction::Input), (outputs, Direction::Output)] {
-            if let Err(reason) = self.shapes.check_skipped_items(roots.clone(), direction) {
+            if let Err(reason) = check_serde(&self.shapes, &roots, direction) {
                 panic!("{reason}");
             }
             warn_of_ignored(&self.shapes, roots, direction);
@@ -39,7 +40,7 @@ pub(super) struct RouteShape {
 }
 
 impl RouteShape {
-    /// Fails if a part has no JSON form, or if that form would carry a field that serde skips.
+    /// Fails if a part has no JSON form, or if that form would wrongly differ from serde's.
     pub(super) fn of(ty: WireType, direction: Direction) -> Result<Self, Problem> {
         /// An API does not know the types of its hand-written routes at startup, so each is reviewed when it is
         /// first used. This has a few entries for each type in the program.
@@ -47,7 +48,7 @@ impl RouteShape {
 
         let mut shapes = Shapes::default();
         let root = shapes.add(ty).map_err(not_plain_data)?;
-        let checked = shapes.check_skipped_items(vec![&root], direction);
+        let checked = check_serde(&shapes, &[&root], direction);
         checked.map_err(Problem::internal)?;
 
         let is_first_use = REVIEWED.lock().insert((ty.rust_name, direction));
@@ -56,6 +57,11 @@ impl RouteShape {
         }
         Ok(Self { shapes, root })
     }
+}
+
+fn check_serde(shapes: &Shapes, roots: &[&Shape], direction: Direction) -> Result<(), String> {
+    shapes.check_skipped_items(roots.to_vec(), direction)?;
+    shapes.check_generic_impls(roots.to_vec(), direction)
 }
 
 fn warn_of_ignored(shapes: &Shapes, roots: Vec<&Shape>, direction: Direction) {
@@ -67,9 +73,8 @@ fn warn_of_ignored(shapes: &Shapes, roots: Vec<&Shape>, direction: Direction) {
         tracing::warn!(
             r#type = ignored.rust_name,
             ignored = ignored.declarations.join(", "),
-            "HTTP {place} ignore what this type declares for serde; implement `{needed}` for it; if it is \
-             generic, write it out in the handler's signature, or give its parameters serde bounds. \
-             To keep akt's JSON, write `#[message(serde = false)]`"
+            "HTTP {place} ignore what this type declares for serde; implement `{needed}` for it and its \
+             type arguments. To keep akt's JSON, write `#[message(serde = false)]`"
         );
     }
 }

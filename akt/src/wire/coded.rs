@@ -135,7 +135,11 @@ pub trait MessageCodec<T> {
     ///
     /// Fails if the value that is read from `encoded` would be written differently.
     #[doc(hidden)]
-    fn check_written_fields(_value: &T, _encoded: &[u8], _made_up: MadeUp) -> Result<(), CodecError> {
+    fn check_written_fields(
+        _value: &T,
+        _encoded: &[u8],
+        _made_up: MadeUp,
+    ) -> Result<(), CodecError> {
         Ok(())
     }
 
@@ -296,7 +300,8 @@ where
         Ok(error) => S::Error::new(*error),
         Err(error) => S::Error::new(CodecFailure(error)),
     })?;
-    C::check_unchanged(value, &bytes, MadeUp::Accepted).map_err(|error| S::Error::new(CodecFailure(error)))?;
+    C::check_unchanged(value, &bytes, MadeUp::Accepted)
+        .map_err(|error| S::Error::new(CodecFailure(error)))?;
     Ok(CodedResolver {
         length: bytes.len(),
         bytes: ArchivedVec::<u8>::serialize_from_slice(&bytes, out)?,
@@ -387,7 +392,8 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
 
 fn put_snapshot<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
     let mut bytes = Vec::new();
-    let written = C::encode(value, &mut bytes).and_then(|()| C::check_unchanged(value, &bytes, MadeUp::Accepted));
+    let written = C::encode(value, &mut bytes)
+        .and_then(|()| C::check_unchanged(value, &bytes, MadeUp::Accepted));
     if let Err(error) = written {
         out.refusals.push_str(&error.to_string());
     }
@@ -409,7 +415,9 @@ fn written_for<C: MessageCodec<T>, T>(
         checked.map_err(|error| unreadable(core::any::type_name::<T>(), C::NAME, &error))?;
     }
     match read_back {
-        ReadBack::Whole if purpose == Purpose::Storage => C::check_unchanged(value, &bytes, MadeUp::Refused)?,
+        ReadBack::Whole if purpose == Purpose::Storage => {
+            C::check_unchanged(value, &bytes, MadeUp::Refused)?
+        }
         ReadBack::Whole => C::check_unchanged(value, &bytes, MadeUp::Accepted)?,
         ReadBack::WrittenFields => C::check_written_fields(value, &bytes, MadeUp::Accepted)?,
         ReadBack::Unchecked => {}

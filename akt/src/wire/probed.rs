@@ -53,7 +53,8 @@ pub trait Compares<T> {
     /// Returns `true` if `Debug` shows that a part is read back as a default. Unlike a whole comparison, this
     /// ignores the differences that `PartialEq` is meant to ignore, such as the scale of a decimal.
     fn is_blanked(value: &T, read_back: impl Fn() -> Option<T>) -> bool {
-        Self::COUNT_BLANKS.is_some_and(|count| read_back().is_some_and(|copy| count(&copy) > count(value)))
+        Self::COUNT_BLANKS
+            .is_some_and(|count| read_back().is_some_and(|copy| count(&copy) > count(value)))
     }
 }
 
@@ -86,7 +87,10 @@ fn is_shown_alike<T: Debug>(one: &T, other: &T) -> bool {
 
 fn count_blanks<T: Debug>(value: &T) -> usize {
     let shown = format!("{value:?}");
-    BLANKS.iter().map(|blank| shown.matches(blank).count()).sum()
+    BLANKS
+        .iter()
+        .map(|blank| shown.matches(blank).count())
+        .sum()
 }
 
 fn differs_by<T>(same: Same<T>, value: &T, read_back: impl Fn() -> Option<T>) -> bool {
@@ -109,7 +113,11 @@ fn check_unset<T, C: MessageCodec<T>, By: Compares<T>>(
     let is_usable = |same: &Same<T>| is_repeatable(*same, value, read_back);
     let equal = By::EQUAL.filter(is_usable);
     let copies = C::copies_differing_in(value, field);
-    let covers_field = |same: &Same<T>| copies.as_ref().is_some_and(|(one, other)| !same(one, other));
+    let covers_field = |same: &Same<T>| {
+        copies
+            .as_ref()
+            .is_some_and(|(one, other)| !same(one, other))
+    };
 
     let is_set = if equal.as_ref().is_some_and(covers_field) {
         false

@@ -55,7 +55,10 @@ pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Optio
     let reads = derive(DERIVES_DESERIALIZE);
     let is_needed = writes.is_some() || (reads.is_some() && model.check.is_some());
     // rustc has resolved the `cfg_attr` of an item before it calls the macro.
-    let is_conditional = writes.iter().chain(&reads).any(|it| !it.conditions.is_empty());
+    let is_conditional = writes
+        .iter()
+        .chain(&reads)
+        .any(|it| !it.conditions.is_empty());
     if checks.is_empty() || !is_needed || is_conditional || model.serde_option("remote").is_some() {
         return None;
     }
@@ -65,7 +68,9 @@ pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Optio
             let path = syn::parse_str::<Path>(&option.value).ok()?;
             quote!(use #path as __serde;)
         }
-        None => quote!(extern crate serde as __serde;),
+        None => quote!(
+            extern crate serde as __serde;
+        ),
     };
     // If the bounds of an inherent function did not hold, an impl would call itself. This makes that ambiguous.
     let guard = is_generic.then(|| {

@@ -69,7 +69,12 @@ fn inferred_bounds(model: &Message, parameter: &Ident, side: Side) -> Vec<TokenS
     let mut fields: Vec<(&str, &Field)> = match &model.shape {
         Shape::Struct(fields) => fields.iter().map(|field| ("", field)).collect(),
         Shape::Enum(variants) => (variants.iter())
-            .flat_map(|variant| variant.fields.iter().map(move |field| (&*variant.name, field)))
+            .flat_map(|variant| {
+                variant
+                    .fields
+                    .iter()
+                    .map(move |field| (&*variant.name, field))
+            })
             .collect(),
         Shape::Unknown => Vec::new(),
     };
@@ -110,8 +115,7 @@ fn inferred_bounds(model: &Message, parameter: &Ident, side: Side) -> Vec<TokenS
 /// Returns the value of the first option with one of these keys. The empty names select the container.
 fn value_of<'a>(model: &'a Message, variant: &str, field: &str, keys: &[&str]) -> Option<&'a str> {
     let mut options = model.serde.iter();
-    let found = options.find(|it| {
-        it.variant == variant && it.field == field && keys.contains(&it.key.as_str())
-    });
+    let found = options
+        .find(|it| it.variant == variant && it.field == field && keys.contains(&it.key.as_str()));
     found.map(|option| option.value.as_str())
 }

@@ -159,7 +159,9 @@ impl<'de> Deserializer<'de> for Sample {
             variants.first()
         };
         let entry = (variant.copied().unwrap_or_default(), self.inside()?);
-        visitor.visit_enum(MapAccessDeserializer::new(MapDeserializer::new(once(entry))))
+        visitor.visit_enum(MapAccessDeserializer::new(MapDeserializer::new(once(
+            entry,
+        ))))
     }
 
     serde::forward_to_deserialize_any! { char str string bytes byte_buf identifier }

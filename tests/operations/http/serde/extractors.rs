@@ -182,7 +182,13 @@ async fn refused_value_stays_readable_in_the_store_and_between_nodes() {
     let refused = Plain {
         percent: Percent(200),
     };
-    let ways = [Coded::Json, Coded::Cbor, Coded::Own, Coded::Serde, Coded::Text];
+    let ways = [
+        Coded::Json,
+        Coded::Cbor,
+        Coded::Own,
+        Coded::Serde,
+        Coded::Text,
+    ];
     let values = ways.map(|way| way(refused.clone())).to_vec();
 
     let store = MemoryStore::new();

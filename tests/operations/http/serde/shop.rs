@@ -9,7 +9,8 @@ use akt::prelude::*;
 use akt_tests::support::{Wait, Warnings};
 use axum::Router;
 use axum::response::IntoResponse;
-use axum::routing::post;
+use axum::routing::{get, post};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -156,6 +157,18 @@ impl Archive {
     }
 }
 
+/// The bound lets akt find the impls anywhere.
+#[message]
+#[derive(Serialize, Deserialize)]
+struct Bounded<T: Serialize + DeserializeOwned>(T);
+
+#[message(serde = false)]
+#[derive(Serialize)]
+struct Declined<T>(T);
+
+#[message]
+struct NotSerde(u64);
+
 async fn echo(user: Json<User>) -> Result<Json<User>, Problem> {
     Ok(user)
 }
@@ -284,15 +297,41 @@ fn json_codec_accepts_the_plain_form_and_is_exact() {
 }
 
 #[tokio::test]
-async fn api_warns_of_each_declaration_whose_impl_it_cannot_find() {
+#[should_panic(expected = "give the type's parameters the bound `Serialize`")]
+async fn api_refuses_a_generic_type_whose_impl_it_cannot_find() {
     let node = node().start().await.unwrap();
     let warnings = Warnings::capture();
     let _router: Router = Api::new(node.system()).grain::<Roster>().public();
     assert_eq!(warnings.take(), "");
 
     let _router: Router = Api::new(node.system()).grain::<Archive>().public();
-    let log = warnings.take();
-    for expected in ["::List<", "`derive(Serialize)`", "implement `Serialize`"] {
-        assert!(log.contains(expected), "{expected} is not in {log}");
+}
+
+#[test]
+fn route_serves_a_generic_type_in_the_form_that_it_declares_or_fails() {
+    const LARGE: u64 = 1 << 60;
+    fn list<T>(item: T) -> List<T> {
+        List { items: vec![item] }
+    }
+    let runtime = runtime();
+    let node = runtime.wait(bare().start()).unwrap();
+    let api = Api::new(node.system())
+        .public_route("/unbounded", get(async || Json(list(LARGE))))
+        .public_route("/nested", get(async || Json(Declined(list(Id(LARGE))))))
+        .public_route("/bounded", get(async || Json(Bounded(LARGE))))
+        .public_route("/declined", get(async || Json(Declined(LARGE))))
+        .public_route("/not-serde", get(async || Json(list(NotSerde(LARGE)))));
+    let server = Server::start(&runtime, node.system(), 0, api.public());
+
+    for path in ["/unbounded", "/nested"] {
+        problem(&server.get(path), 500, "internal");
+    }
+    let in_akt_form = json!(LARGE.to_string());
+    for (path, expected) in [
+        ("/bounded", json!(LARGE)),
+        ("/not-serde", json!({ "items": [&in_akt_form] })),
+        ("/declined", in_akt_form),
+    ] {
+        assert_eq!(reply(server.get(path)), expected, "{path}");
     }
 }

@@ -33,7 +33,8 @@ fn read<T: Schema + DeserializeOwned>(json: &str) -> Result<AlignedBuffer, Serde
     // The request's nesting is bounded, and the parser has chosen a stack for it.
     input.disable_recursion_limit();
     // The route runs the checks later, together with those of the types around this one.
-    let value: T = without_checks(|| serde_path_to_error::deserialize(&mut input)).map_err(located)?;
+    let value: T =
+        without_checks(|| serde_path_to_error::deserialize(&mut input)).map_err(located)?;
     let mut encoded = AlignedBuffer::new();
     match value.encode_named(None, &mut encoded) {
         Ok(()) => Ok(encoded),

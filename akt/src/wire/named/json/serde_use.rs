@@ -9,6 +9,9 @@ use crate::wire::{SerdeCode, WireType};
 /// The key of `#[message(serde = false)]`.
 const OPT_OUT: &str = "akt.ignore";
 
+/// The value of a derive's option if the macro has only seen an attribute, which either derive accepts.
+const PRESUMED: &str = "presumed";
+
 /// The options that change neither the JSON nor which values are accepted.
 const INERT: [&str; 4] = ["borrow", "bound", "crate", "expecting"];
 const ONLY_FOR_INPUT: [&str; 10] = [
@@ -67,6 +70,21 @@ impl MessageSerde {
             rust_name: self.code.rust_name,
             declarations,
         })
+    }
+
+    /// Returns `true` if this is a generic message whose impl akt finds only if it knows the type arguments.
+    fn is_generic_derive(&self, direction: Direction) -> bool {
+        let is_found = self.code.read.is_some() || self.code.write.is_some();
+        // A presumed derive may not exist if the other one does.
+        let is_doubtful = is_found
+            && self
+                .options
+                .iter()
+                .any(|it| it.key.starts_with("akt.") && it.value == PRESUMED);
+        self.code.rust_name.ends_with('>')
+            && is_derived(&self.options, direction)
+            && !is_doubtful
+            && !self.options.iter().any(|it| it.key == "remote")
     }
 
     /// Returns a field or variant that serde would skip in this direction.
@@ -151,6 +169,51 @@ impl Shapes {
         self.walk(roots, &mut |shape| {
             is_found |= matches!(shape, Shape::Json) || self.serde_type(shape, direction).is_some();
             !is_found
+        });
+        is_found
+    }
+
+    /// Fails if `roots` contain a generic message that would have akt's JSON, only because akt has not found
+    /// its derived impl.
+    pub(crate) fn check_generic_impls(
+        &self,
+        roots: Vec<&Shape>,
+        direction: Direction,
+    ) -> Result<(), String> {
+        let mut found = None;
+        self.walk(roots, &mut |shape| {
+            if found.is_some() || self.serde_type(shape, direction).is_some() {
+                return false;
+            }
+            if let Some(serde) = self.message_serde(shape)
+                && !serde.has_opted_out
+                && serde.is_generic_derive(direction)
+                && !self.has_part_without_serde(shape, direction)
+            {
+                found = Some(serde.code.rust_name);
+            }
+            true
+        });
+        let Some(name) = found else { return Ok(()) };
+        Err(format!(
+            "akt cannot find the `{}` impl of `{name}`; give the type's parameters the bound `{}`, or write \
+             `#[message(serde = false)]` to use akt's JSON",
+            direction.choose("Deserialize", "Serialize"),
+            direction.choose("DeserializeOwned", "Serialize"),
+        ))
+    }
+
+    /// Returns `true` if serde cannot convert the shape, so that akt's JSON is its only form.
+    fn has_part_without_serde(&self, shape: &Shape, direction: Direction) -> bool {
+        let mut is_found = false;
+        self.walk(vec![shape], &mut |part| {
+            let Some(serde) = self.message_serde(part) else {
+                is_found |= matches!(part, Shape::Bytes | Shape::Opaque);
+                return true;
+            };
+            let is_converted = has_impl(self.known_code(serde), direction);
+            is_found |= !is_converted && !serde.is_generic_derive(direction);
+            !is_converted
         });
         is_found
     }
