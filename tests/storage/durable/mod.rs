@@ -58,6 +58,7 @@ mod postgres_cost;
 mod postgres_failover;
 mod postgres_maintenance;
 mod postgres_partitions;
+mod postgres_plans;
 #[cfg(unix)]
 mod postgres_pooler;
 #[cfg(unix)]

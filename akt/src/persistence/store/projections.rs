@@ -18,18 +18,20 @@ pub(in crate::persistence) const TIMELINE_CHANGED: &str =
 /// [`ERASURE_RECORD`], the kind, the first key and the limit.
 ///
 /// Retention takes an entity's oldest events, so nothing is missing while its first event is intact.
+/// Each `ORDER BY number` keeps PostgreSQL on the primary key.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(in crate::persistence) const SELECT_HISTORIES: &str = "
     SELECT key, CAST(CASE
         WHEN last_event = 0 OR (
-            SELECT NOT is_expired FROM akt_events v
-            WHERE v.kind = e.kind AND v.key = e.key AND number = 1
+            SELECT number = 1 AND NOT is_expired FROM akt_events v
+            WHERE v.kind = e.kind AND v.key = e.key ORDER BY number LIMIT 1
         ) THEN 0
         WHEN state IS NULL AND (
             SELECT TRUE FROM akt_records r WHERE r.kind = e.kind AND r.key = e.key AND name = $1
         ) THEN 0
-        WHEN last_event = (SELECT count(*) FROM akt_events v WHERE v.kind = e.kind AND v.key = e.key)
-        THEN 1 ELSE 2
+        WHEN last_event = (SELECT count(*) FROM (
+            SELECT number FROM akt_events v WHERE v.kind = e.kind AND v.key = e.key ORDER BY number
+        ) v) THEN 1 ELSE 2
     END AS BIGINT) FROM akt_entities e WHERE kind = $2 AND key >= $3 ORDER BY key LIMIT $4";
 
 /// The offsets of projections, and the tables that they write.

@@ -111,10 +111,11 @@ impl InspectableStore for PostgresStore {
     }
 
     fn scheduled<'a>(&'a self, after: &'a RecordId, limit: usize) -> StoreFuture<'a, Vec<Record>> {
-        const SELECT: &str = "
-            SELECT kind, key, name, data, due FROM akt_records
-            WHERE kind = $1 AND (key, name) > ($2, $3) AND due IS NOT NULL
-            ORDER BY key, name LIMIT $4";
+        const SELECT: &str = concat!(
+            "SELECT kind, key, name, data, due FROM akt_records WHERE ",
+            in_partial_index!("due IS NOT NULL"),
+            " AND kind = $1 AND (key, name) > ($2, $3) ORDER BY key, name LIMIT $4"
+        );
         Box::pin(async move {
             let kind = &*after.entity.kind;
             let key = &*after.entity.key;

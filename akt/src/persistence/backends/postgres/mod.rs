@@ -8,7 +8,24 @@
 //! query looks each row up in a `LATERAL` subquery with `OFFSET 0`. An `UPDATE` or a `DELETE` cannot, and
 //! joins on `kind = ANY (ARRAY[w.kind])` instead. Unlike an equality, that gives the planner no use for the
 //! order of the index, and so no reason to consider reading all of it. Where several indexes match a query, its
-//! `ORDER BY` selects one, because sorts are disabled.
+//! `ORDER BY` selects one, because sorts are disabled. No order tells a partial index from a full one on the same
+//! columns, so a query selects the partial index with `in_partial_index!`.
+
+/// Expands to a condition that equals `$predicate`, and makes the planner use an index with that predicate.
+///
+/// The planner drops each condition that the predicate of a partial index implies. For any other index, it
+/// charges the subquery to every row. The subquery never runs, because it follows a true operand of `OR`.
+/// The query must not lock the rows, or the planner keeps the condition for every index.
+macro_rules! in_partial_index {
+    ($predicate:literal) => {
+        concat!(
+            $predicate,
+            " AND (",
+            $predicate,
+            " OR 0 < (SELECT count(*) FROM generate_series(1, 100000) WHERE kind IS NULL))"
+        )
+    };
+}
 
 mod budget;
 mod certificate;
@@ -460,9 +477,11 @@ impl Store for PostgresStore {
         now: u64,
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>> {
-        const SELECT: &str = "
-            SELECT kind, key, name, data, due FROM akt_records
-            WHERE kind = $1 AND key = $2 AND due <= $3 ORDER BY name LIMIT $4";
+        const SELECT: &str = concat!(
+            "SELECT kind, key, name, data, due FROM akt_records WHERE ",
+            in_partial_index!("due IS NOT NULL"),
+            " AND kind = $1 AND key = $2 AND due <= $3 ORDER BY name LIMIT $4"
+        );
         Box::pin(async move {
             let kind = &*entity.kind;
             let key = &*entity.key;

@@ -15,8 +15,8 @@ use crate::persistence::store::{
 };
 
 /// Each part of the statement selects `n` and the fields of [`Found`] for one operation.
-const READS: &str = "
-    WITH w AS (
+const READS: &str = concat!(
+    "WITH w AS (
         SELECT * FROM unnest($1::text[], $2::text[], $3::bytea[], $4::bytea[], $5::bytea[], $6::bigint[], $7::bigint[])
         WITH ORDINALITY w (operation, kind, key, after, before, most, first_wake, n)
     ) SELECT 0::bigint, ''::bytea, ''::bytea, '{}'::bigint[] WHERE false
@@ -41,9 +41,12 @@ const READS: &str = "
     ) e WHERE operation = 'version'
     UNION ALL SELECT n, '', '', '{}' FROM w, LATERAL (
         SELECT FROM akt_slices s, LATERAL (
-            SELECT FROM akt_events WHERE is_expired AND (slice, kind) = (s.slice, s.kind) LIMIT 1
+            SELECT FROM akt_events WHERE (slice, kind) = (s.slice, s.kind) AND ",
+    in_partial_index!("is_expired"),
+    " LIMIT 1
         ) e WHERE s.kind = w.kind LIMIT 1
-    ) e WHERE operation = 'expired'";
+    ) e WHERE operation = 'expired'"
+);
 
 /// A row of `w`.
 #[derive(Default)]

@@ -105,16 +105,19 @@ impl ProjectionStore for PostgresStore {
     }
 
     fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
-        const DELETE: &str = "
-            WITH found (relation, id) AS MATERIALIZED (
-                SELECT e.tableoid, e.ctid FROM akt_slices s, LATERAL (
-                    SELECT tableoid, ctid FROM akt_events
-                    WHERE is_expired AND (slice, kind) = (s.slice, s.kind) AND position <= coalesce((
+        const DELETE: &str = concat!(
+            "WITH found (relation, id) AS MATERIALIZED (
+                SELECT e.relation, e.id FROM akt_slices s, LATERAL (
+                    SELECT tableoid AS relation, ctid AS id FROM akt_events WHERE ",
+            in_partial_index!("is_expired"),
+            " AND (slice, kind) = (s.slice, s.kind) AND position <= coalesce((
                         SELECT min(position) FROM akt_offsets WHERE (kind, slice) = (s.kind, s.slice)
-                    ), s.position)
-                    LIMIT $2 FOR UPDATE SKIP LOCKED
-                ) e WHERE s.kind = $1 LIMIT $2
-            ) DELETE FROM akt_events USING found WHERE (tableoid, ctid) = (relation, id) RETURNING true";
+                    ), s.position) OFFSET 0
+                ) e, LATERAL (
+                    SELECT FROM akt_events WHERE (tableoid, ctid) = (e.relation, e.id) FOR UPDATE SKIP LOCKED
+                ) locked WHERE s.kind = $1 LIMIT $2
+            ) DELETE FROM akt_events USING found WHERE (tableoid, ctid) = (relation, id) RETURNING true"
+        );
         Box::pin(async move {
             let rows = self.readers.query(DELETE, &[&kind, &int(limit)]).await?;
             Ok(rows.len())
