@@ -51,7 +51,8 @@ pub enum JoinError {
     },
     /// No cluster was found, and too few nodes were waiting to form one.
     #[error(
-        "no cluster found at {tried:?}, and only {found} of the {needed} nodes needed to form one are running; start more, or set `expected_size`. If they are running and the network blocks UDP, set AKT_TRANSPORT=tcp on every node"
+        "no cluster found at {tried:?}, and only {found} of the {needed} nodes needed to form one are running; start more, or set `expected_size`. If they are running{}",
+        advice_if_running(.tried)
     )]
     NoMajority {
         /// The number of waiting nodes that count toward the majority.
@@ -80,6 +81,15 @@ pub enum JoinError {
         /// The path and the cause.
         reason: String,
     },
+}
+
+/// The network cannot be at fault if the node had no address to try.
+fn advice_if_running(tried: &[SocketAddr]) -> &'static str {
+    if tried.is_empty() {
+        ", check the seeds or the discovery settings, which have listed no other node"
+    } else {
+        " and the network blocks UDP, set AKT_TRANSPORT=tcp on every node"
+    }
 }
 
 impl JoinError {

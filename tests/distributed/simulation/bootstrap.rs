@@ -175,6 +175,27 @@ fn discovery_outage_blocks_joins_but_removes_nobody() {
 }
 
 #[test]
+fn failed_join_blames_the_network_only_if_it_had_an_address() {
+    let silent = SocketAddr::from(([127, 0, 0, 1], 1));
+    for (listed, advice, wrong) in [
+        (None, "listed no other node", "UDP"),
+        (Some(silent), "UDP", "listed no other node"),
+    ] {
+        let registry = FakeRegistry(Arc::new(Mutex::new(Some(listed.into_iter().collect()))));
+        let mut sim = Simulation::new(seed(), 1, move |_, node| {
+            node.seeds([""; 0])
+                .discovery(registry.clone())
+                .expected_size(3)
+                .join_timeout(6 * SECOND)
+        });
+        sim.start(0);
+        lacks_majority(&mut sim, 0);
+        let text = sim.start_error(0).unwrap().to_string();
+        assert!(text.contains(advice) && !text.contains(wrong), "{text}");
+    }
+}
+
+#[test]
 fn too_many_discovered_addresses_are_an_error() {
     let all = (1..=5000).map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
     let registry = FakeRegistry(Arc::new(Mutex::new(Some(all.collect()))));
