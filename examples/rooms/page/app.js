@@ -18,6 +18,7 @@ import { connect, createOutbox } from "/api/client.js";
 
 const RETRY_MS = 120_000;
 const LIST_INTERVAL_MS = 5000;
+const DEFAULT_ROOM = "general";
 /** @type {Record<string, string>} */
 const MESSAGES = {
   AssistantBusy: "The assistant is still answering. Wait, or stop it.",
@@ -94,7 +95,10 @@ function renderPost({ author, text, is_answer }) {
  */
 function renderUnsent({ key, value, hasFailed }) {
   const article = renderPost({ author: user, text: value.text, is_answer: false });
-  if (!hasFailed) return article;
+  if (!hasFailed) {
+    article.querySelector("strong")?.after(element("small", { textContent: " Sending…" }));
+    return article;
+  }
   const actions = element("footer", { textContent: "Not sent" });
   actions.append(
     element("button", { className: "retry", textContent: "Retry", onclick: () => outbox.retry(key) }),
@@ -126,9 +130,12 @@ class OpenRoom {
   async join() {
     // These calls wait for the end of any outage, unless the user leaves the room.
     const options = { timeout: Infinity, signal: this.closing.signal };
-    // The first visitor creates the default room. Later ones are refused, and just join it.
-    if (this.id === "general") await this.room.create({ name: "general" }, options);
-    throwIfRefused(await this.room.join({}, options));
+    if (!(await this.room.join({}, options)).ok) {
+      // The store may be new, so its first visitor creates the default room. If the room exists, this is refused.
+      await api.Room(DEFAULT_ROOM).create({ name: DEFAULT_ROOM }, options).catch(() => null);
+      listRooms();
+      throwIfRefused(await this.room.join({}, options));
+    }
     this.closing.signal.throwIfAborted();
     /** @param {{ code: string, message: string }} error */
     const onError = (error) => {
@@ -145,15 +152,22 @@ class OpenRoom {
   open() {
     Object.assign($("#connection"), { textContent: "Connecting…", className: "" });
     $("#text").value = sessionStorage.getItem(textKey(this.id)) ?? "";
+    this.showUnsent();
+    this.join().catch(this.fail.bind(this));
+  }
+
+  /** @returns {void} */
+  showUnsent() {
     this.subscriptions.push(outbox.subscribe((entries) =>
       $("#pending").replaceChildren(...entries.filter(({ value }) => value.room === this.id).map(renderUnsent))));
-    this.join().catch(this.fail.bind(this));
   }
 
   /** @param {{ code?: string, message: string }} error */
   fail(error) {
     if (this.closing.signal.aborted) return;
     this.close();
+    // The user can still copy what they have written.
+    this.showUnsent();
     report(error);
   }
 
@@ -276,7 +290,7 @@ async function listRooms() {
 /** @returns {void} */
 function openRoom() {
   current?.close();
-  current = new OpenRoom(new URLSearchParams(location.hash.slice(1)).get("room") || "general");
+  current = new OpenRoom(new URLSearchParams(location.hash.slice(1)).get("room") || DEFAULT_ROOM);
   current.open();
   listRooms();
 }

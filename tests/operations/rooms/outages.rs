@@ -1,6 +1,7 @@
 //! The page of one node through outages and a lost store, and the model client over HTTPS.
 
 use std::fs;
+use std::path::Path;
 
 use akt_tests::support::{Wait, threads};
 
@@ -31,6 +32,39 @@ fn open(user: &User, room: &str) {
     user.browser.eval(&format!(
         "{links}.find((link) => link.text === {room:?}).click()"
     ));
+}
+
+fn restart_without_store(node: &mut Node, folder: &Path) {
+    for file in fs::read_dir(folder).unwrap() {
+        fs::remove_file(file.unwrap().path()).unwrap();
+    }
+    node.restart();
+}
+
+#[test]
+#[ignore = "needs .ci/services"]
+fn lost_room_keeps_its_unsent_post_and_leads_to_the_default_room() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut node = Node::single(&folder.path().join("rooms.db"), &[]);
+    let ada = User::sign_in(node.address, "ada");
+    let browser = &ada.browser;
+    browser.enter("#new-room", "support");
+    browser.expect("#title", "support");
+    browser.expect("#rooms", "support");
+
+    node.kill();
+    ada.post("unsent");
+    browser.expect("#pending", "Sending");
+    restart_without_store(&mut node, folder.path());
+    browser.expect("#notice", "does not exist");
+    browser.expect(".failed p", "unsent");
+    browser.expect_fit("rooms-lost");
+
+    eventually(|| ada.texts("#rooms a"), |rooms| rooms == &["general"]);
+    open(&ada, "general");
+    browser.expect("#connection", "Live");
+    ada.expect_posts(&[]);
+    ada.expect_no_errors();
 }
 
 #[test]
@@ -82,10 +116,7 @@ fn page_outlasts_an_outage_and_a_lost_store() {
     ada.post("before");
     ada.expect_posts(&["before".to_owned()]);
     node.kill();
-    for file in fs::read_dir(folder.path()).unwrap() {
-        fs::remove_file(file.unwrap().path()).unwrap();
-    }
-    node.restart();
+    restart_without_store(&mut node, folder.path());
     expect_posts(&ada, &[]);
     browser.expect("#connection", "Live");
     ada.post("after");
