@@ -142,6 +142,15 @@ fn keep_the_place_in_tables(browser: &Browser) {
     browser.expect("#kinds th[aria-sort]", "Actors");
 }
 
+fn clear_the_notice_of_a_failed_connection(browser: &Browser) {
+    browser.eval("void (window.realFetch = fetch)");
+    browser.eval("void (window.fetch = () => Promise.reject(new TypeError('Failed to fetch')))");
+    browser.click("nav a[href='#data']");
+    browser.expect("#stored-kinds", "Cannot reach");
+    browser.eval("void (window.fetch = realFetch)");
+    browser.expect("#stored-kinds", "Plane");
+}
+
 #[test]
 #[ignore = "needs .ci/services"]
 fn finds_a_grain_and_keeps_its_place() {
@@ -151,5 +160,6 @@ fn finds_a_grain_and_keeps_its_place() {
     sign_in_with_a_pasted_link(&browser, nodes[0].admin().unwrap());
     locate_by_a_part_of_the_key(&browser);
     keep_the_place_in_tables(&browser);
+    clear_the_notice_of_a_failed_connection(&browser);
     assert_eq!(browser.errors(), Vec::<Value>::new());
 }

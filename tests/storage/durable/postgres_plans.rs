@@ -68,7 +68,8 @@ async fn read(store: &PostgresStore) {
 
 /// Returns the statement that has read the most buffers for each call, and that number.
 async fn most_buffers(client: &Client) -> (String, f64) {
-    let sql = "SELECT query, (shared_blks_hit + shared_blks_read)::float8 / calls FROM pg_stat_statements
+    let sql =
+        "SELECT query, (shared_blks_hit + shared_blks_read)::float8 / calls FROM pg_stat_statements
         WHERE dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
         AND query NOT LIKE '%pg_stat_statements%' AND calls > 0 ORDER BY 2 DESC LIMIT 1";
     let worst = client.query_one(sql, &[]).await.unwrap();
@@ -86,7 +87,10 @@ async fn reads_skip_the_rows_that_were_added_after_their_plans() {
     let run = async |sql: &str| client.batch_execute(sql).await.unwrap();
     run("CREATE EXTENSION pg_stat_statements").await;
     for table in TABLES {
-        run(&format!("ALTER TABLE {table} SET (autovacuum_enabled = off)")).await;
+        run(&format!(
+            "ALTER TABLE {table} SET (autovacuum_enabled = off)"
+        ))
+        .await;
     }
     let grow = format!(
         "INSERT INTO akt_entities (kind, key, last_event) VALUES ('Cart', 'a', 2);

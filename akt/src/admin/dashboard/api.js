@@ -133,5 +133,13 @@ export function poll(signal, target, load, pause = 1000) {
  * @returns {boolean}
  */
 function isNetworkError(error) {
-  return error instanceof DOMException || (error instanceof TypeError && /fetch|load failed/i.test(error.message));
+  return error instanceof DOMException || isConnectionError(error);
+}
+
+/**
+ * @param {unknown} error
+ * @returns {boolean} Whether the connection has failed, which a timeout does not show.
+ */
+export function isConnectionError(error) {
+  return error instanceof TypeError && /fetch|load failed/i.test(error.message);
 }

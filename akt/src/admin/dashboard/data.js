@@ -1,6 +1,6 @@
 // Stored grains: kinds, keys, one grain's state and history, and waiting calls. These need a data token.
 
-import { ApiError, get, hasToken, poll, post, setToken, setTokensOf } from "./api.js";
+import { ApiError, get, hasToken, isConnectionError, poll, post, setToken, setTokensOf } from "./api.js";
 import { form, h, panel, render } from "./dom.js";
 import { bytes, count, dateTime, status } from "./format.js";
 import { Place, href } from "./place.js";
@@ -12,13 +12,14 @@ import { pager, table } from "./table.js";
 const PAGE_ROWS = 50;
 const EVENT_ROWS = 20;
 const ENTRY_ROWS = 20;
+const RETRY_MS = 2000;
 
 /** @type {(kind: string, row: Row) => HTMLElement} */
 export const keyLink = (kind, row) => h("a.path.wrap", { href: href("data", { kind, key_hex: row.key_hex }) }, row.key || '""');
 
 /**
  * Returns a function that runs `load` and shows its result in `body`. Without a valid data token, it asks for one.
- * Stored data is read only on request, because each read costs the store a query.
+ * Stored data is read only on request, because each read costs the store a query. A failed connection is retried.
  * @param {Element} body
  * @param {() => Promise<(Child | Child[])[]>} load
  * @returns {() => Promise<void>}
@@ -29,6 +30,7 @@ export function loader(body, load) {
     const attempt = ++latest;
     if (!body.hasChildNodes()) render(body, h("p.empty", {}, "Loading…"));
     const content = await load().catch((error) => {
+      if (isConnectionError(error)) setTimeout(() => attempt === latest && body.isConnected && run(), RETRY_MS);
       if (error instanceof ApiError && error.status === 401) return [tokenForm("The admin token cannot read stored data. Enter the token that the node has in AKT_DATA_READ_TOKEN.")];
       return [h("p.error", {}, error instanceof ApiError ? error.message : "Cannot reach the admin server.")];
     });

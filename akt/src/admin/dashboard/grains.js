@@ -73,7 +73,7 @@ async function explanation(kind, key) {
   /** @type {(term: string, ...details: (Child | Child[])[]) => Child[]} */
   const entry = (term, ...details) => [h("dt", {}, term), h("dd", {}, ...details)];
   const active = found.activations.map((/** @type {Row} */ row) =>
-    h("div", {}, node(row.node), h("span.faint", {}, `${count(row.processed)} messages, ${count(row.mailbox)} waiting, ${count(row.restarts)} restarts`)));
+    h("div", {}, node(row.node), h("span.faint", {}, `${count(row.processed)} handled, ${count(row.mailbox)} waiting, ${count(row.restarts)} ${row.restarts === 1 ? "restart" : "restarts"}`)));
   return [
     h("dl", {},
       entry("Grain", h("span.path", {}, found.path)),
