@@ -2,6 +2,7 @@
 
 use akt::grain::GrainKind;
 use akt::pattern::router::Router;
+use akt::pattern::topic::TopicError;
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
 use akt_tests::support::Log;
@@ -49,7 +50,7 @@ fn listeners(log: &Log) -> Simulation {
     let mut sim = Simulation::new(seed(), 2, move |_, node| {
         let log = log.clone();
         node.seeds(["10.0.0.1:7000"])
-            .system(|system| system.max_topic_subscribers(KEYS as usize))
+            .system(|system| system.max_topics(1).max_topic_subscribers(KEYS as usize))
             .grain_kind(GrainKind::new(move |_| Listener(log.clone())))
     });
     sim.start(0);
@@ -113,15 +114,26 @@ fn stop_ends_subscription() {
 }
 
 #[test]
-fn passivated_subscriber_frees_its_slot_at_limit() {
+fn limits_refuse_what_is_new_and_keep_passivated_subscribers() {
     let log = Log::default();
     let mut sim = listeners(&log);
     passivate(&mut sim);
+    sim.run_on(0, |node| async move {
+        let news = node.system().topic::<u64>("news").unwrap();
+        let refused = news.subscribe(node.grain::<Listener>(KEYS).as_actor_ref());
+        assert_eq!(refused, Err(TopicError::TooManySubscribers(KEYS as usize)));
+        drop(news);
+        let refused = node.system().topic::<u64>("sports").err();
+        assert_eq!(refused, Some(TopicError::TooManyTopics(1)));
+    });
+    assert_eq!(publish(&mut sim, 0), KEYS);
+    assert_each_got(&log, 1);
+
+    sim.run_on(0, |node| async move { node.grain::<Listener>(0).stop() });
+    sim.run_for(SECOND);
     let activate = |node: akt::Node| node.grain::<Listener>(KEYS).this().into_future();
     sim.run_on(0, activate).unwrap();
     assert_eq!(publish(&mut sim, 0), KEYS);
-    assert!(log.all().contains(&KEYS.to_string()));
-    assert!(!log.all().contains(&"0".to_owned()));
 }
 
 #[test]
@@ -161,5 +173,21 @@ fn group_router_keeps_a_passivated_grain() {
     });
     sim.run_until("the stopped grain is removed", |_| {
         router.routees().is_empty()
+    });
+}
+
+#[test]
+fn full_group_router_refuses_a_routee_and_keeps_a_passivated_grain() {
+    let mut sim = listeners(&Log::default());
+    let group = sim.run_on(0, |node| async move {
+        let group = Router::<Listener, _>::group(node.system()).build();
+        let this = node.grain::<Listener>(0).this().await.unwrap();
+        group.add(&this).unwrap();
+        group
+    });
+    passivate(&mut sim);
+    sim.run_on(0, |node| async move {
+        let added = (1..=1024).map(|key| group.add(&node.grain::<Listener>(key)));
+        assert_eq!(added.filter(Result::is_ok).count(), 1023);
     });
 }

@@ -434,11 +434,6 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
-    /// Returns `true` for a grain's `ctx.this()` while the grain has no activation on this node.
-    pub(crate) fn is_passivated_grain(&self) -> bool {
-        self.subscriber_id().is_some() && self.local_recipient().is_none()
-    }
-
     /// Identifies the target in a topic or a router: whether it is local, and its ID. A subscribed
     /// grain keeps its key through passivation.
     pub(crate) fn member_key(&self) -> (bool, u64) {

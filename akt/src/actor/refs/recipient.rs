@@ -29,7 +29,6 @@ trait Tell<M>: Send + Sync {
     fn key(&self) -> (bool, u64);
     fn ended(&self) -> Option<Ended>;
     fn subscribe_grain(&self) -> Option<Ended>;
-    fn is_passivated_grain(&self) -> bool;
     fn reactivating(&self) -> Option<Arc<dyn Tell<M>>>;
 }
 
@@ -76,10 +75,6 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
     fn subscribe_grain(&self) -> Option<Ended> {
         let ended = Self::subscribe_grain(self)?;
         Some(Box::pin(async move { _ = ended.await }))
-    }
-
-    fn is_passivated_grain(&self) -> bool {
-        Self::is_passivated_grain(self)
     }
 
     fn reactivating(&self) -> Option<Arc<dyn Tell<M>>> {
@@ -133,11 +128,6 @@ impl<M: Send + 'static> Recipient<M> {
     /// Like [`Recipient::ended`], but a grain's `ctx.this()` outlives passivation.
     pub(crate) fn subscription_end(&self) -> Option<Ended> {
         self.target.subscribe_grain().or_else(|| self.ended())
-    }
-
-    /// See [`ActorRef::is_passivated_grain`].
-    pub(crate) fn is_passivated_grain(&self) -> bool {
-        self.target.is_passivated_grain()
     }
 
     /// Returns the actor's path.

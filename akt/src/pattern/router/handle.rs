@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 
 use tokio::sync::{mpsc, oneshot};
 
-use crate::actor::{Actor, ActorRef, StopKind, StopReason, TypedRef};
+use crate::actor::{Actor, ActorRef, StopKind, TypedRef};
 use crate::base::limits::ROUTER_ROUTEES;
 use crate::dispatch::task;
 use crate::pattern::router::builder::{GroupBuilder, PoolBuilder};
@@ -139,7 +139,6 @@ impl<A: Actor> Router<A, Group> {
         let seed = self.core.place_of(actor);
         let new = Arc::new(Routee::new(actor.clone(), seed));
         let key = new.key();
-        self.make_room_for(key);
         let (added, retired) = self.core.tables.change(|routees| {
             if routees.iter().any(|routee| routee.key() == key) {
                 return Ok(false);
@@ -177,26 +176,6 @@ impl<A: Actor> Router<A, Group> {
             uid: key.1,
         });
         true
-    }
-
-    /// Removes the oldest passivated grain from a full group, so that such grains cannot fill it.
-    fn make_room_for(&self, key: (bool, u64)) {
-        let table = self.core.tables.load();
-        let routees = &table.routees;
-        if routees.len() < ROUTER_ROUTEES || routees.iter().any(|routee| routee.key() == key) {
-            return;
-        }
-        let passivated = routees.iter().find(|it| it.actor.is_passivated_grain());
-        let passivated = passivated.map(|routee| routee.key());
-        drop(table);
-        if let Some(gone) = passivated.and_then(|key| self.core.take_out(key)) {
-            self.core.events.publish(RouterEvent::Ended {
-                router: self.core.path.clone(),
-                routee: gone.path(),
-                uid: gone.key().1,
-                reason: StopReason::Passivated,
-            });
-        }
     }
 
     /// Removes a routee when it terminates, and skips it while its node is unreachable.

@@ -122,11 +122,6 @@ impl<M> Members<M> {
         self.count
     }
 
-    pub(super) fn all(&self) -> Vec<Arc<Subscriber<M>>> {
-        let grouped = self.groups.values().flat_map(|it| it.members.all());
-        self.singles.values().cloned().chain(grouped).collect()
-    }
-
     pub(super) fn holds(&self, key: Key, group: Option<&str>) -> bool {
         match group {
             None => self.singles.contains_key(&key),

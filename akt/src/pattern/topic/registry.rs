@@ -18,9 +18,6 @@ use crate::pattern::topic::name::{Pattern, is_name};
 use crate::pattern::topic::relay::{Filter, Observer};
 use crate::system::{ActorSystem, Bounds, Phase};
 
-/// At a limit, one in this many places is taken from passivated grains.
-const RELEASED_FRACTION: usize = 64;
-
 /// An error from creating a topic, pattern or subscription.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -40,11 +37,17 @@ pub enum TopicError {
     /// The limit on topics or patterns for this message type was reached. See
     /// [`max_topics`](crate::system::ActorSystemBuilder::max_topics) and
     /// [`max_topic_patterns`](crate::system::ActorSystemBuilder::max_topic_patterns).
-    #[error("too many topics or patterns for this message type (limit {0}); drop unused ones")]
+    #[error(
+        "too many topics or patterns for this message type (limit {0}); drop unused ones, unsubscribe \
+         unused grains, or raise `max_topics` or `max_topic_patterns`"
+    )]
     TooManyTopics(usize),
     /// The subscriber limit of the topic or pattern was reached. See
     /// [`max_topic_subscribers`](crate::system::ActorSystemBuilder::max_topic_subscribers).
-    #[error("too many subscribers (limit {0}); spread them over several topics")]
+    #[error(
+        "too many subscribers (limit {0}); unsubscribe unused grains, use several topics, or raise \
+         `max_topic_subscribers`"
+    )]
     TooManySubscribers(usize),
     /// The system has shut down.
     #[error("cannot subscribe: the system has shut down")]
@@ -196,14 +199,6 @@ impl<M> State<M> {
     }
 }
 
-/// A limit that has been reached.
-#[derive(Clone, Copy)]
-enum Limit<'a> {
-    Topics,
-    Patterns,
-    Subscribers(&'a Subject),
-}
-
 /// Invalidated state that must be dropped outside the lock.
 struct Stale<M> {
     _routes: Vec<Option<Arc<Routes<M>>>>,
@@ -229,13 +224,6 @@ impl<M: Send + 'static> Registry<M> {
         if !is_name(name) {
             return Err(TopicError::NameInvalid(name.to_owned()));
         }
-        self.find_or_create(name).or_else(|_| {
-            self.release_passivated(Limit::Topics);
-            self.find_or_create(name)
-        })
-    }
-
-    fn find_or_create(self: &Arc<Self>, name: &str) -> Result<Arc<Inner<M>>, TopicError> {
         let mut state = self.state.lock();
         if let Some(topic) = state
             .topics
@@ -316,15 +304,7 @@ impl<M: Send + 'static> Registry<M> {
             recipient,
             group.map(Into::into),
         ));
-        let stale = self.add(subject, &subscriber).or_else(|error| {
-            self.release_passivated(match error {
-                TopicError::TooManySubscribers(_) => Limit::Subscribers(subject),
-                TopicError::TooManyTopics(_) => Limit::Patterns,
-                error => return Err(error),
-            });
-            self.add(subject, &subscriber)
-        })?;
-        drop(stale);
+        drop(self.add(subject, &subscriber)?);
         if let Some(ended) = ended {
             let registry = Arc::downgrade(self);
             let subject = subject.clone();
@@ -378,45 +358,6 @@ impl<M: Send + 'static> Registry<M> {
             place.kept = place.topic.upgrade();
         }
         Ok(Some(state.stale(subject)))
-    }
-
-    /// Ends the oldest subscriptions of passivated grains that count toward `limit`. Grains that are
-    /// never used again would otherwise keep all active ones out.
-    fn release_passivated(&self, limit: Limit<'_>) {
-        let mut state = self.state.lock();
-        let all: Vec<&Members<M>> = match limit {
-            Limit::Topics => state.topics.values().map(|place| &place.members).collect(),
-            Limit::Patterns => state.patterns.values().collect(),
-            Limit::Subscribers(subject) => {
-                state.members(subject).map(|it| &*it).into_iter().collect()
-            }
-        };
-        let all: Vec<Vec<_>> = all.iter().map(|it| it.all()).collect();
-        drop(state);
-        let is_passivated = |it: &Arc<Subscriber<M>>| it.recipient.is_passivated_grain();
-        // Each candidate frees one place. A topic or pattern is freed only with all its subscribers.
-        let mut candidates: Vec<Vec<_>> = match limit {
-            Limit::Subscribers(_) => all.into_iter().flatten().map(|it| vec![it]).collect(),
-            Limit::Topics | Limit::Patterns => all,
-        };
-        // Freeing several places spreads the cost of this scan.
-        let wanted = candidates.len().div_ceil(RELEASED_FRACTION);
-        candidates.retain(|it| !it.is_empty() && it.iter().all(is_passivated));
-        candidates.sort_by_cached_key(|it| it.iter().map(|subscriber| subscriber.id).max());
-        candidates.truncate(wanted);
-        let released = candidates.concat();
-        for subscriber in &released {
-            let is_meant = |known: &Subscriber<M>| known.id == subscriber.id;
-            self.remove(&subscriber.subject, subscriber.key, is_meant);
-        }
-        if let Some(oldest) = released.first() {
-            tracing::warn!(
-                count = released.len(),
-                oldest = ?oldest.recipient.path(),
-                "a topic limit was reached, so passivated grains were unsubscribed; unsubscribe unused \
-                 grains, or raise `max_topics`, `max_topic_patterns` or `max_topic_subscribers`"
-            );
-        }
     }
 
     /// Removes an actor's subscriptions that match `is_meant`. Returns `true` if there were any.
