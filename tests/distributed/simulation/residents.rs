@@ -5,7 +5,7 @@ use akt::testkit::sim::Simulation;
 use akt_tests::support::Log;
 use futures_util::TryStreamExt;
 
-use crate::simulation::{SECOND, seed};
+use crate::simulation::{SECOND, seed, voters};
 
 const KEYS: u64 = 600;
 
@@ -157,4 +157,46 @@ fn subscribers_listen_again_after_a_crash_unless_they_were_stopped() {
     sim.run_for(SECOND);
     let counts: Vec<_> = (0..40).map(|key| log.count(&key.to_string())).collect();
     assert_eq!(counts, [[1; 30].as_slice(), &[0; 10]].concat());
+}
+
+/// Its setting goes to the control log, where akt 0.1 put that of a durable grain too.
+#[grain(key = u64, name = "residents.Sensor")]
+#[derive(Default)]
+struct ListedSensor;
+
+#[handlers]
+impl ListedSensor {}
+
+#[test]
+fn deletion_takes_a_grain_off_the_control_log_once_there_is_a_quorum() {
+    for has_quorum in [true, false] {
+        let mut sim = Simulation::new(seed(), 3, |_, node| node.data_dir("data").grain::<Sensor>());
+        sim.start_all();
+        sim.run_on(0, |node| async move {
+            for key in 0..3 {
+                node.grains()
+                    .keep_alive::<ListedSensor>(&key, true)
+                    .await
+                    .unwrap();
+            }
+        });
+        voters(&mut sim, 0, 3);
+        sim.run_until("the listed grains are active", |sim| active(sim) == 3);
+        if !has_quorum {
+            (1..3).for_each(|node| sim.kill(node));
+            sim.run_for(15 * SECOND);
+        }
+        sim.run_on(0, |node| node.grain::<Sensor>(0).close().into_future())
+            .unwrap();
+        sim.run_for(if has_quorum { 5 * SECOND } else { 60 * SECOND });
+        assert_eq!(active(&sim), 2, "{has_quorum}");
+
+        sim.start_all();
+        sim.run_for(20 * SECOND);
+        // Only the control log outlasts this.
+        (0..3).for_each(|node| sim.crash(node));
+        sim.start_all();
+        sim.run_for(15 * SECOND);
+        assert_eq!(active(&sim), 2, "after a restart, {has_quorum}");
+    }
 }

@@ -4,16 +4,18 @@
 //! and activates the grains on it that it owns. So once a host has the list, it needs no quorum to
 //! replace a lost node.
 //!
-//! A durable grain is on the list only if akt 0.1 has put it there. A purge, an erasure or an expiry takes it off.
+//! A durable grain is on the list only if akt 0.1 has put it there. A deletion, a purge, an erasure or an expiry
+//! takes it off.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, join};
+use futures_util::future::{BoxFuture, join_all, join3};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
+use tokio::sync::Notify;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::base::identity::Identity;
@@ -37,16 +39,26 @@ const PROPAGATION: Duration = INTERVAL.saturating_mul(2);
 
 /// A host's copy of the encoded keys of one kind that are kept alive.
 #[derive(Default)]
-pub(in crate::grain) struct KeptKeys(RwLock<Keys>);
+pub(in crate::grain) struct KeptKeys {
+    keys: RwLock<Keys>,
+    removal_wanted: Notify,
+}
 
 #[derive(Default)]
 struct Keys {
     listed: BTreeSet<Bytes>,
     /// What this node has set since the last read began. It takes precedence.
     recent: BTreeMap<Bytes, bool>,
+    /// The grains that this node has yet to take off the list. It does not keep them alive meanwhile.
+    ending: BTreeSet<Bytes>,
 }
 
 impl Keys {
+    fn is_listed(&self, key: &[u8]) -> bool {
+        let recent = self.recent.get(key).copied();
+        recent.unwrap_or_else(|| self.listed.contains(key))
+    }
+
     /// Returns `true` if there were recent changes.
     fn merge_recent(&mut self) -> bool {
         let has_changed = !self.recent.is_empty();
@@ -63,9 +75,17 @@ impl Keys {
 
 impl KeptKeys {
     pub(in crate::grain) fn contains(&self, key: &[u8]) -> bool {
-        let keys = self.0.read();
-        let recent = keys.recent.get(key).copied();
-        recent.unwrap_or_else(|| keys.listed.contains(key))
+        let keys = self.keys.read();
+        keys.is_listed(key) && !keys.ending.contains(key)
+    }
+
+    /// Takes a grain off the list, if it is on it, as soon as there is a quorum.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn remove_later(&self, key: &Bytes) {
+        if self.contains(key) {
+            self.keys.write().ending.insert(key.clone());
+            self.removal_wanted.notify_one();
+        }
     }
 }
 
@@ -129,7 +149,7 @@ pub(in crate::grain) fn set_listed(
 
 fn change_copy(service: &Service, kind: KindId, key: Bytes, is_kept: bool) {
     if let Some(kept) = service.hosts.get(&kind).and_then(|host| host.kept()) {
-        kept.0.write().recent.insert(key, is_kept);
+        kept.keys.write().recent.insert(key, is_kept);
     }
 }
 
@@ -179,7 +199,7 @@ pub(in crate::grain) async fn end(
     key: &[u8],
 ) -> Result<(), OperationError> {
     let listed = match service.hosts.get(&kind).and_then(|host| host.kept()) {
-        Some(copy) => Some(Ok(copy.contains(key))),
+        Some(copy) => Some(Ok(copy.keys.read().is_listed(key))),
         None => time::within(PROPAGATION, is_listed(&service, kind, key)).await,
     };
     let Some(Ok(is_kept)) = listed else {
@@ -214,7 +234,34 @@ async fn is_listed(service: &Service, kind: KindId, key: &[u8]) -> Result<bool, 
 /// Follows the list, once the cluster has a control log.
 pub(in crate::grain) async fn run(service: Arc<Service>) {
     service.coordinator().cluster.control().leader_known().await;
-    join(read_list(Arc::clone(&service)), reactivate(service)).await;
+    let hosts = service.hosts.iter();
+    let removals =
+        hosts.filter_map(|(kind, host)| Some(remove_ended(&service, *kind, host.kept()?)));
+    let removals = join_all(removals);
+    join3(
+        read_list(Arc::clone(&service)),
+        reactivate(Arc::clone(&service)),
+        removals,
+    )
+    .await;
+}
+
+/// Carries out the removals that no caller waits for, and repeats those that fail.
+async fn remove_ended(service: &Arc<Service>, kind: KindId, kept: &KeptKeys) {
+    loop {
+        let next = kept.keys.read().ending.first().cloned();
+        let Some(key) = next else {
+            kept.removal_wanted.notified().await;
+            continue;
+        };
+        let removal = set_listed(Arc::clone(service), kind, KeyBytes::unchecked(&key), false);
+        if let Err(error) = removal.await {
+            tracing::debug!(%error, ?kind, "failed to stop keeping a grain alive; retrying");
+            time::sleep(INTERVAL).await;
+        } else {
+            kept.keys.write().ending.remove(&key);
+        }
+    }
 }
 
 /// Keeps the hosts' copies of the list up to date.
@@ -222,7 +269,7 @@ async fn read_list(service: Arc<Service>) {
     let control = service.coordinator().cluster.control();
     let copies = || {
         let hosts = service.hosts.iter();
-        hosts.filter_map(|(kind, host)| Some((*kind, &host.kept()?.0)))
+        hosts.filter_map(|(kind, host)| Some((*kind, &host.kept()?.keys)))
     };
     let mut known = None;
     loop {
@@ -253,7 +300,7 @@ async fn reactivate(service: Arc<Service>) {
         let epoch = coordinator.view().epoch;
         for host in service.hosts.values() {
             let Some(kept) = host.kept() else { continue };
-            let keys: Vec<_> = kept.0.read().listed.iter().cloned().collect();
+            let keys: Vec<_> = kept.keys.read().listed.iter().cloned().collect();
             for key in keys {
                 tokio::task::consume_budget().await;
                 if kept.contains(&key) && is_missing(host, &key) {

@@ -376,8 +376,11 @@ impl DurableGrains for DurableService {
     }
 
     fn unlist_kept(&self, entity: &EntityId) {
-        if let Some(service) = self.service.upgrade() {
-            residents::unlist(service, entity);
+        if let Some(service) = self.service.upgrade()
+            && let Some(host) = service.hosts.get(&KindId::of(&entity.kind))
+            && let Some(listed) = host.kept()
+        {
+            listed.remove_later(&entity.key);
         }
     }
 

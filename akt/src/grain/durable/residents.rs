@@ -61,20 +61,6 @@ pub(in crate::grain) fn set_kept(
     })
 }
 
-/// Removes a grain of this node from the control log, if it is there.
-pub(super) fn unlist(service: Arc<Service>, entity: &EntityId) {
-    let kind = KindId::of(&entity.kind);
-    let key = entity.key.clone();
-    let listed = service.hosts.get(&kind).and_then(|host| host.kept());
-    if listed.is_some_and(|listed| listed.contains(&key)) {
-        crate::dispatch::task::spawn(async move {
-            if let Err(error) = keep_alive::end(service, kind, &key).await {
-                tracing::warn!(%error, ?kind, "failed to stop keeping a grain alive; call `keep_alive(false)` again");
-            }
-        });
-    }
-}
-
 /// Stores that a grain subscribes, if it does so in its own step.
 pub(in crate::grain) fn note_subscription(host: &Host, key: &[u8]) {
     if let Some(entity) = Entity::running_as(host.name(), key) {
