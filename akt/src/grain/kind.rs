@@ -84,6 +84,8 @@ pub(crate) struct Registration {
     pub(super) is_by_slice: bool,
     /// Set if grains of this kind can be kept alive.
     pub(super) kept: Option<KeptKeys>,
+    /// Subscriptions of `ctx.this()` end with the activation.
+    pub(super) has_transient_subscriptions: bool,
     pub(super) home: Option<Home>,
     pub(super) max_active: Option<usize>,
     /// `None` leaves it to whether a grain has something to lose.
@@ -316,6 +318,7 @@ impl<G: Grain> GrainKind<G> {
             is_by_slice: false,
             // akt 0.1 has listed durable grains in the control log too.
             kept: G::DURABILITY.map(|_| KeptKeys::default()),
+            has_transient_subscriptions: false,
             home: None,
             max_active: None,
             is_evictable: None,
@@ -380,6 +383,15 @@ impl<G: Grain> GrainKind<G> {
     /// removal.
     pub fn allow_keep_alive(mut self) -> Self {
         self.erased.kept = Some(KeptKeys::default());
+        self
+    }
+
+    /// Makes the subscriptions of a grain's `ctx.this()`, to topics and group routers, end with its activation.
+    ///
+    /// By default, they outlast passivation, and the grain is activated again after a move or a crash, so that its
+    /// start hook can subscribe again.
+    pub fn transient_subscriptions(mut self) -> Self {
+        self.erased.has_transient_subscriptions = true;
         self
     }
 

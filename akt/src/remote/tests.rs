@@ -458,6 +458,7 @@ async fn peer_is_refused_a_malformed_kind_and_one_that_is_only_for_members() {
                     | CallKind::Save
                     | CallKind::EraseDropped
                     | CallKind::KeepAlive(_)
+                    | CallKind::Unsubscribed
             );
             let body = call::kind::tests::encoded(&kind);
             let expected = match is_internal && permissions != Permissions::MEMBER {

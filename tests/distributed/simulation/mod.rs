@@ -9,6 +9,7 @@ mod bootstrap;
 mod clocks;
 mod consistency;
 mod control;
+mod crashed_subscribers;
 mod crashes;
 mod data_dir;
 mod deploys;

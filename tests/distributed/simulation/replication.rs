@@ -133,7 +133,7 @@ fn moved_grain_that_does_not_subscribe_again_is_left_alone() {
 }
 
 #[test]
-fn keep_alive_restores_the_subscriptions_of_a_killed_node() {
+fn subscribers_of_a_killed_node_listen_again() {
     for are_kept in [false, true] {
         let plan = Plan::default();
         let mut sim = listeners(&plan, are_kept);
@@ -142,7 +142,7 @@ fn keep_alive_restores_the_subscriptions_of_a_killed_node() {
         }
         sim.kill(2);
         let count = listening(&mut sim, &plan, 0);
-        assert_eq!(count == KEYS, are_kept, "{count} grains listen");
+        assert_eq!(count, KEYS, "{are_kept}");
     }
 }
 

@@ -45,6 +45,8 @@ pub(crate) enum CallKind {
     EraseDropped,
     /// Sets whether a durable grain is kept alive.
     KeepAlive(bool),
+    /// Deletes the record of a durable grain's subscription, unless the grain is subscribed.
+    Unsubscribed,
 }
 
 impl CallKind {
@@ -85,7 +87,8 @@ impl CallKind {
             | Self::Wake { .. }
             | Self::Save
             | Self::EraseDropped
-            | Self::KeepAlive(_) => true,
+            | Self::KeepAlive(_)
+            | Self::Unsubscribed => true,
         }
     }
 

@@ -415,6 +415,10 @@ where
         self.actor.subscriber_id()
     }
 
+    fn cannot_subscribe_again(&self) -> bool {
+        self.actor.cannot_subscribe_again()
+    }
+
     fn subscribe_grain(&self) -> Option<BoxFuture<'static, crate::actor::StopReason>> {
         self.actor.subscribe_grain()
     }

@@ -426,6 +426,14 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
+    /// See [`RefTarget::cannot_subscribe_again`].
+    pub(crate) fn cannot_subscribe_again(&self) -> bool {
+        match &self.target {
+            Target::Local(_) => false,
+            Target::Port(port) => port.cannot_subscribe_again(),
+        }
+    }
+
     /// See [`RefTarget::subscribe_grain`].
     pub(crate) fn subscribe_grain(&self) -> Option<BoxFuture<'static, StopReason>> {
         match &self.target {

@@ -29,6 +29,7 @@ trait Tell<M>: Send + Sync {
     fn key(&self) -> (bool, u64);
     fn ended(&self) -> Option<Ended>;
     fn subscribe_grain(&self) -> Option<Ended>;
+    fn cannot_subscribe_again(&self) -> bool;
     fn reactivating(&self) -> Option<Arc<dyn Tell<M>>>;
 }
 
@@ -75,6 +76,10 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
     fn subscribe_grain(&self) -> Option<Ended> {
         let ended = Self::subscribe_grain(self)?;
         Some(Box::pin(async move { _ = ended.await }))
+    }
+
+    fn cannot_subscribe_again(&self) -> bool {
+        Self::cannot_subscribe_again(self)
     }
 
     fn reactivating(&self) -> Option<Arc<dyn Tell<M>>> {
@@ -128,6 +133,11 @@ impl<M: Send + 'static> Recipient<M> {
     /// Like [`Recipient::ended`], but a grain's `ctx.this()` outlives passivation.
     pub(crate) fn subscription_end(&self) -> Option<Ended> {
         self.target.subscribe_grain().or_else(|| self.ended())
+    }
+
+    /// See [`ActorRef::cannot_subscribe_again`].
+    pub(crate) fn cannot_subscribe_again(&self) -> bool {
+        self.target.cannot_subscribe_again()
     }
 
     /// Returns the actor's path.

@@ -115,6 +115,13 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
+    /// Returns `true` for a grain's `ctx.this()` if a crash would end its subscriptions, and it has no start hook to
+    /// make them again.
+    #[doc(hidden)]
+    fn cannot_subscribe_again(&self) -> bool {
+        false
+    }
+
     /// For a grain's `ctx.this()`, returns a future that completes when the program stops the grain,
     /// or when it has moved to another node.
     #[doc(hidden)]

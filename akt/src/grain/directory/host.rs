@@ -99,10 +99,6 @@ impl Host {
         })
     }
 
-    pub(in crate::grain) fn is_singleton(&self, key: &KeyBytes) -> bool {
-        self.singletons.contains(key)
-    }
-
     pub(in crate::grain) fn is_stateless(&self) -> bool {
         self.kind.as_ref().is_some_and(|kind| kind.workers > 0)
     }

@@ -52,6 +52,7 @@ pub(in crate::grain) struct KindVTable {
     pub(in crate::grain) name: fn() -> WireName,
     pub(in crate::grain) is_durable: bool,
     pub(in crate::grain) has_call_hook: bool,
+    pub(in crate::grain) has_start_hook: bool,
     pub(in crate::grain) checks_caller: bool,
     pub(in crate::grain) idle_timeout: Duration,
     pub(in crate::grain) methods: fn() -> Vec<MethodInfo>,
@@ -70,6 +71,7 @@ impl KindVTable {
         &const {
             Self {
                 has_call_hook: G::HAS_CALL,
+                has_start_hook: G::HAS_START || G::HAS_STARTED,
                 idle_timeout: G::IDLE_TIMEOUT,
                 protocols: HostedProtocols::of::<G>(),
                 ..Self::of_callee::<G>()
@@ -84,6 +86,7 @@ impl KindVTable {
             name: C::kind,
             is_durable: C::IS_DURABLE,
             has_call_hook: false,
+            has_start_hook: false,
             checks_caller: <C::Messages as crate::actor::Protocol>::CHECKS_CALLER,
             idle_timeout: GRAIN_IDLE,
             methods: <C::Messages as WireProtocol>::methods,

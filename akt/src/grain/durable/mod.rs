@@ -375,6 +375,13 @@ impl DurableGrains for DurableService {
         }
     }
 
+    fn is_subscribed(&self, entity: &EntityId) -> bool {
+        self.service.upgrade().is_none_or(|service| {
+            let host = service.hosts.get(&KindId::of(&entity.kind));
+            host.is_none_or(|host| host.subscriptions.contains(&entity.key))
+        })
+    }
+
     fn unlist_kept(&self, entity: &EntityId) {
         if let Some(service) = self.service.upgrade()
             && let Some(host) = service.hosts.get(&KindId::of(&entity.kind))

@@ -21,6 +21,7 @@ use crate::grain::directory::host::Host;
 use crate::grain::directory::keep_alive::{self, is_missing};
 use crate::grain::directory::residents::Check;
 use crate::grain::service::Service;
+use crate::grain::subscription;
 use crate::persistence::data::StoredKind;
 use crate::persistence::entity::Entity;
 use crate::persistence::journal::{DurableGrains, Journal};
@@ -61,11 +62,13 @@ pub(in crate::grain) fn set_kept(
     })
 }
 
-/// Stores that a grain subscribes, if it does so in its own step.
-pub(in crate::grain) fn note_subscription(host: &Host, key: &[u8]) {
-    if let Some(entity) = Entity::running_as(host.name(), key) {
-        entity.put_residence(Residence::Subscribed);
-    }
+/// Stores that a grain subscribes. Returns `false` if it cannot, because no step of the grain is running.
+pub(in crate::grain) fn note_subscription(host: &Host, key: &[u8]) -> bool {
+    let Some(entity) = Entity::running_as(host.name(), key) else {
+        return false;
+    };
+    entity.put_residence(Residence::Subscribed);
+    true
 }
 
 pub(super) async fn run(service: Arc<Service>, durable: Arc<DurableService>) {
@@ -192,13 +195,6 @@ impl Kind<'_> {
         router.owner(self.host.kind_id(), key) == Some(router.coordinator.me)
     }
 
-    fn is_subscribed(&self, key: &[u8]) -> bool {
-        self.host
-            .subscriptions
-            .uid(&KeyBytes::unchecked(key))
-            .is_some()
-    }
-
     async fn keep_checking(&self) {
         let residents = &self.host.residents;
         let mut resumed = time::now();
@@ -234,42 +230,48 @@ impl Kind<'_> {
         let residents = &self.host.residents;
         let keys = checks.iter().map(|(key, _)| key);
         let found = self.journal.find_residences(self.host.name(), keys).await?;
-        let mut absent = Vec::new();
+        let mut awaited = Vec::new();
         for (key, check) in checks {
             let is_kept = found.contains(&(key.clone(), Residence::KeptAlive));
-            let has_subscribed =
-                found.contains(&(key.clone(), Residence::Subscribed)) && !self.is_subscribed(key);
+            let has_subscribed = found.contains(&(key.clone(), Residence::Subscribed))
+                && !self.host.subscriptions.contains(key);
             if !is_kept {
                 residents.conclude_not_kept(key);
             }
             if has_subscribed && *check == Check::Unsubscribed {
                 self.delete_subscription(key).await;
             }
-            if is_kept || (has_subscribed && *check == Check::Adopted) {
-                absent.extend(self.host.entry(key).is_none().then_some((key, *check)));
+            let must_subscribe = has_subscribed && *check == Check::Adopted;
+            if must_subscribe || (is_kept && self.host.entry(key).is_none()) {
+                awaited.push((key, *check, must_subscribe));
             }
         }
         // One page at a time leaves the node's capacity for activations to its callers.
         let (waking, mut woken) = mpsc::channel::<()>(1);
-        for (key, _) in absent.iter().filter(|(key, _)| is_missing(self.host, key)) {
+        for (key, ..) in awaited
+            .iter()
+            .filter(|(key, ..)| is_missing(self.host, key))
+        {
             let waking = waking.clone();
             let done = Box::new(OnDone(move || drop(waking)));
             wake(self.service, self.host.name(), key, Some(done));
         }
         drop(waking);
         time::within(PAUSE, woken.recv()).await;
-        for (key, check) in absent {
+        for (key, check, must_subscribe) in awaited {
             // Once more, because a wakeup can be refused, or still wait, without an activation that could end.
             let entry = self.host.entry(key);
             let activation = entry.and_then(|entry| entry.activation());
             if activation.is_none_or(|it| it.processed() == 0 && !it.is_idle()) {
                 residents.check_later(key.clone(), check);
+            } else if must_subscribe {
+                subscription::confirm(self.host, key);
             }
         }
         Ok(())
     }
 
-    /// Follows a stop that has ended the subscription.
+    /// Deletes the record of a subscription that has ended.
     async fn delete_subscription(&self, key: &Bytes) {
         let cluster = &self.service.coordinator().cluster;
         let system = cluster.system();
@@ -280,11 +282,21 @@ impl Kind<'_> {
         let Some(types) = self.host.stored_types() else {
             return;
         };
-        let entity = StoredKind::new(system, types).entity(key.clone());
-        let is_active = || self.host.entry(key).is_some() || !self.is_own(key);
-        let deleted = entity.delete_if_inactive(Residence::Subscribed.name(), is_active);
-        // An activation that has not subscribed can last long, so this is not tried again for one.
-        if deleted.await.is_err() {
+        let is_deleted = if let Some(entry) = self.host.entry(key) {
+            // A busy activation may be stopping, and then the call would activate the grain again.
+            if entry.activation().is_some_and(|it| it.is_idle()) {
+                let me = self.service.coordinator().me;
+                let call = InboundCall::bare(CallKind::Unsubscribed);
+                drop(self.service.call(me, self.host.kind_id(), key, call));
+            }
+            false
+        } else {
+            let entity = StoredKind::new(system, types).entity(key.clone());
+            let is_active = || self.host.entry(key).is_some() || !self.is_own(key);
+            let deleted = entity.delete_if_inactive(Residence::Subscribed.name(), is_active);
+            deleted.await.unwrap_or(false)
+        };
+        if !is_deleted {
             self.host
                 .residents
                 .check_later(key.clone(), Check::Unsubscribed);

@@ -24,7 +24,7 @@ use crate::grain::directory::vtable::{AnyKey, KindVTable};
 use crate::grain::routing::route_cache::RouteCache;
 use crate::grain::routing::router::grain;
 use crate::grain::service::{Service, host_of};
-use crate::grain::subscription::subscribe;
+use crate::grain::subscription::{cannot_subscribe_again, subscribe};
 use crate::remote::{Locator, Remote, hash_of};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KeyError};
@@ -320,9 +320,16 @@ impl Route {
     pub(in crate::grain) fn subscriber_id(&self) -> Option<u64> {
         let origin = self.origin.as_ref()?;
         let (host, bytes) = self.host_and_key().ok()?;
-        // Each activation of a stateless worker is a subscriber of its own.
-        let id = || host.subscriptions.uid(bytes).unwrap_or(origin.uid());
-        (!host.is_stateless()).then(id)
+        // Each activation is then a subscriber of its own.
+        if host.is_stateless() || host.kind.as_ref()?.has_transient_subscriptions {
+            return None;
+        }
+        Some(host.subscriptions.uid(bytes).unwrap_or(origin.uid()))
+    }
+
+    pub(in crate::grain) fn cannot_subscribe_again(&self) -> bool {
+        self.subscriber_id().is_some()
+            && (self.host_and_key()).is_ok_and(|(host, _)| cannot_subscribe_again(host))
     }
 
     pub(in crate::grain) fn subscribe_grain(&self) -> Option<BoxFuture<'static, StopReason>> {

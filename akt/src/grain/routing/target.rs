@@ -98,6 +98,10 @@ impl<G: Callee> RefTarget<G::Messages> for GrainTarget<G> {
         self.route.subscriber_id()
     }
 
+    fn cannot_subscribe_again(&self) -> bool {
+        self.route.cannot_subscribe_again()
+    }
+
     fn subscribe_grain(&self) -> Option<BoxFuture<'static, StopReason>> {
         self.route.subscribe_grain()
     }

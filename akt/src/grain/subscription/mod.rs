@@ -2,23 +2,33 @@
 //!
 //! A subscription outlives passivation, eviction and failures. It ends when the program stops the
 //! grain, or when the grain moves to another node.
+//!
+//! After a move or a crash, the next owner activates the grain, so that its start hook can subscribe there. It knows of a
+//! durable grain from a record in the store, and of any other from its [copy](copies) of the subscribers' keys.
 
+pub(super) mod copies;
 pub(super) mod moved;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
+use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::sync::SetOnce;
 
+use self::copies::Copies;
 use crate::actor::StopReason;
+use crate::actor::cell::setup;
 use crate::grain::directory::host::Host;
 use crate::grain::directory::residents::Check;
 use crate::wire::KeyBytes;
 
 /// The grains of one kind that have subscribed on this node.
 #[derive(Default)]
-pub(super) struct Subscriptions(Mutex<HashMap<KeyBytes, Weak<Subscription>>>);
+pub(super) struct Subscriptions {
+    table: Mutex<HashMap<KeyBytes, Weak<Subscription>>>,
+    copies: Copies,
+}
 
 /// Shared by all topics and routers that hold the grain.
 struct Subscription {
@@ -32,7 +42,7 @@ struct Subscription {
 
 impl Subscriptions {
     fn find(&self, key: &KeyBytes) -> Option<Arc<Subscription>> {
-        let found = self.0.lock().get(key)?.upgrade();
+        let found = self.table.lock().get(key)?.upgrade();
         found.filter(|subscription| !subscription.ended.initialized())
     }
 
@@ -41,14 +51,15 @@ impl Subscriptions {
         Some(self.find(key)?.uid)
     }
 
+    pub(super) fn contains(&self, key: &[u8]) -> bool {
+        self.find(&KeyBytes::unchecked(key)).is_some()
+    }
+
     /// Ends the grain's subscriptions, if it has any.
     pub(super) fn end(&self, key: &KeyBytes, reason: StopReason) {
         if let Some(subscription) = self.find(key) {
             let _ = subscription.ended.set(reason);
-            if subscription.host.is_durable() {
-                let key = bytes::Bytes::copy_from_slice(key.as_slice());
-                (subscription.host.residents).check_later(key, Check::Unsubscribed);
-            }
+            forget(&subscription.host, key.as_slice());
         }
     }
 }
@@ -59,8 +70,8 @@ pub(super) fn subscribe(
     key: &KeyBytes,
     uid: u64,
 ) -> impl Future<Output = StopReason> + Send + use<> {
-    outlast_crash(&host, key);
-    let mut table = host.subscriptions.0.lock();
+    let is_new = !host.subscriptions.contains(key.as_slice());
+    let mut table = host.subscriptions.table.lock();
     // Dropping a subscription locks the table, so `known` must outlive the guard.
     let known = table.get(key).and_then(Weak::upgrade);
     let subscription = match &known {
@@ -75,23 +86,66 @@ pub(super) fn subscribe(
     table.insert(key.clone(), Arc::downgrade(&subscription));
     drop(table);
     drop(known);
+    outlast_crash(&host, key.as_slice(), is_new);
     async move { subscription.wait().await }
 }
 
-/// Arranges that the next owner activates the grain if this node is lost, or else reports that it will not.
-fn outlast_crash(host: &Host, key: &KeyBytes) {
-    #[cfg(feature = "persistence")]
-    if host.is_durable() {
-        return super::durable::residents::note_subscription(host, key.as_slice());
+/// Returns `true` if a crash would end the grain's subscription, and nothing could make it again.
+pub(super) fn cannot_subscribe_again(host: &Host) -> bool {
+    // Without a cluster or a store, the grain itself ends with the process.
+    !host.vtable.has_start_hook && (host.is_durable() || host.router.remote().is_some())
+}
+
+/// Arranges that the next owner activates the grain if this node is lost.
+fn outlast_crash(host: &Host, key: &[u8], is_new: bool) {
+    if !host.vtable.has_start_hook {
+        return;
     }
-    if host.kept().is_none()
-        && !host.is_singleton(key)
-        && host.router.remote().is_some()
-        && (host.router.system()).is_first_warning("subscriber that is not kept", host.name())
-    {
-        tracing::warn!(
-            kind = host.name(),
-            "a subscribed grain stops listening if its node crashes; make the kind durable, or keep the grain alive"
+    #[cfg(feature = "persistence")]
+    if host.is_durable() && super::durable::residents::note_subscription(host, key) {
+        return;
+    }
+    let copies = &host.subscriptions.copies;
+    if host.router.remote().is_some() && (is_new || !copies.contains(key)) {
+        copies.add(key);
+    }
+}
+
+/// Undoes [`outlast_crash`] for a subscription that has ended.
+fn forget(host: &Host, key: &[u8]) {
+    let router = &host.router;
+    // A grain that stops with its node listens again on its next one.
+    if router.coordinator.cluster.is_leaving() || router.system().is_shutting_down() {
+        return;
+    }
+    let copies = &host.subscriptions.copies;
+    if copies.contains(key) && is_own(host, key) {
+        copies.remove(key);
+    }
+    if host.is_durable() {
+        (host.residents).check_later(Bytes::copy_from_slice(key), Check::Unsubscribed);
+    }
+}
+
+fn is_own(host: &Host, key: &[u8]) -> bool {
+    let router = &host.router;
+    router.owner(host.kind_id(), key) == Some(router.coordinator.me)
+}
+
+/// Follows the start of a grain that was subscribed on another node. Reports it if it is not subscribed here.
+pub(super) fn confirm(host: &Host, key: &[u8]) {
+    if host.subscriptions.contains(key) {
+        return;
+    }
+    forget(host, key);
+    let grain = host.vtable.path(key);
+    let system = host.router.system();
+    if let Some(line) = system.line_for_failure("lost subscription", host.name(), grain.as_str()) {
+        tracing::error!(
+            ?grain,
+            omitted = line.omitted,
+            "a subscribed grain did not subscribe again after a move or a crash; subscribe in its start hook, or \
+             register its kind with `transient_subscriptions`"
         );
     }
 }
@@ -115,11 +169,21 @@ impl Subscription {
 
 impl Drop for Subscription {
     fn drop(&mut self) {
-        let mut table = self.host.subscriptions.0.lock();
+        let mut table = self.host.subscriptions.table.lock();
         // A newer subscription may have taken the place.
         let row = table.get(&self.key);
-        if row.is_some_and(|row| row.strong_count() == 0) {
-            table.remove(&self.key);
+        if row.is_none_or(|row| row.strong_count() > 0) {
+            return;
+        }
+        table.remove(&self.key);
+        drop(table);
+        // A start hook that a full topic refuses must be tried again.
+        if !self.ended.initialized() && !setup::is_starting() {
+            forget(&self.host, self.key.as_slice());
+            // The grain may have subscribed again on another thread.
+            if self.host.subscriptions.contains(self.key.as_slice()) {
+                outlast_crash(&self.host, self.key.as_slice(), true);
+            }
         }
     }
 }

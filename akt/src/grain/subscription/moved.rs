@@ -2,7 +2,7 @@
 //!
 //! The old owner sends its requests at once, because it may be about to exit. The new owner queues
 //! them and limits the rate. Nothing else would call a grain that only listens, so it also repeats an
-//! activation that fails.
+//! activation that fails. The grains of a crashed node join the same queue.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -10,10 +10,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
+use futures_util::future::{join, join_all};
 use futures_util::stream::FuturesUnordered;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
+use super::{confirm, copies};
 use crate::base::backoff::Backoff;
 use crate::base::limits::GRAIN_MOVED_SUBSCRIBERS;
 use crate::base::time::{self, Instant};
@@ -54,6 +56,32 @@ struct Queued {
     arrived: Instant,
     /// The number of activations that have failed on this node.
     failures: u32,
+    /// This node has found the grain in its [copy](copies) of the keys, and no other node has asked for it.
+    is_adopted: bool,
+}
+
+/// The queue of the grains that this node must activate.
+#[derive(Clone)]
+pub(super) struct Arrivals(mpsc::Sender<Queued>);
+
+impl Arrivals {
+    pub(super) fn adopt(&self, kind: KindId, key: Bytes) {
+        self.push(Activate { kind, key, hops: 0 }, true);
+    }
+
+    fn push(&self, request: Activate, is_adopted: bool) {
+        let queued = Queued {
+            request,
+            arrived: time::now(),
+            failures: 0,
+            is_adopted,
+        };
+        if self.0.try_send(queued).is_err() && !self.0.is_closed() {
+            tracing::warn!(
+                "too many subscribed grains moved here; one stays inactive until it is called"
+            );
+        }
+    }
 }
 
 /// Waits until another node owns the grain and it has no entry here.
@@ -94,42 +122,47 @@ pub(in crate::grain) fn serve(
     remote: &Remote,
     service: Arc<Service>,
 ) -> impl Future<Output = ()> + Send + use<> {
-    let (sender, mut queue) = mpsc::channel(GRAIN_MOVED_SUBSCRIBERS);
+    let (sender, queue) = mpsc::channel(GRAIN_MOVED_SUBSCRIBERS);
+    let arrivals = Arrivals(sender);
+    let requested = arrivals.clone();
     remote.handle(move |_, request: Activate| {
-        let arrived = time::now();
-        let queued = Queued {
-            request,
-            arrived,
-            failures: 0,
-        };
-        if sender.try_send(queued).is_err() && !sender.is_closed() {
-            tracing::warn!(
-                "too many subscribed grains moved here; one stays inactive until it is called"
-            );
-        }
+        requested.push(request, false);
         std::future::ready(())
     });
+    copies::serve(remote, Arc::downgrade(&service));
+    let remote = remote.clone();
     async move {
-        let mut pace = Pace::new(service.coordinator().hosting.reactivation_rate);
-        let mut starting = FuturesUnordered::new();
-        loop {
-            let next = tokio::select! {
-                biased;
-                Some(failed) = starting.next() => failed,
-                Some(queued) = queue.recv(), if starting.len() < GRAIN_MOVED_SUBSCRIBERS => Some(queued),
-                else => return,
-            };
-            if let Some(mut queued) = next
-                && let Some(host) = service.any_host(queued.request.kind)
-                && is_owned_or_forward(&host, &mut queued).await
-                && let Ok(entry) = host.entry_for(&queued.request.key)
-            {
-                let was_active = entry.is_running();
-                drop(host.offer_activation(&entry));
-                starting.push(retry_if_failed(entry, queued));
-                if !was_active {
-                    pace.wait().await;
-                }
+        let mut copying = Vec::new();
+        for host in service.hosts.values() {
+            if host.vtable.has_start_hook && !host.is_stateless() {
+                copying.push(copies::run(host, &remote, &arrivals));
+            }
+        }
+        join(join_all(copying), activate_queued(&service, queue)).await;
+    }
+}
+
+async fn activate_queued(service: &Service, mut queue: mpsc::Receiver<Queued>) {
+    let mut pace = Pace::new(service.coordinator().hosting.reactivation_rate);
+    let mut starting = FuturesUnordered::new();
+    loop {
+        let next = tokio::select! {
+            biased;
+            Some(failed) = starting.next() => failed,
+            Some(queued) = queue.recv(), if starting.len() < GRAIN_MOVED_SUBSCRIBERS => Some(queued),
+            else => return,
+        };
+        if let Some(mut queued) = next
+            && let Some(host) = service.any_host(queued.request.kind)
+            && (!queued.is_adopted || copies::must_activate(&host, &queued.request.key))
+            && is_owned_or_forward(&host, &mut queued).await
+            && let Ok(entry) = host.entry_for(&queued.request.key)
+        {
+            let was_active = entry.is_running();
+            drop(host.offer_activation(&entry));
+            starting.push(retry_if_failed(entry, queued));
+            if !was_active {
+                pace.wait().await;
             }
         }
     }
@@ -147,6 +180,7 @@ async fn retry_if_failed(entry: Arc<Entry>, mut queued: Queued) -> Option<Queued
             break;
         }
         if has_started() {
+            confirm(&*entry.host.upgrade()?, &queued.request.key);
             return None;
         }
     }

@@ -231,13 +231,13 @@ impl<M: Clone + Send + 'static> Topic<M> {
     /// Subscribes an actor until it unsubscribes or terminates. Subscribing again has no effect.
     ///
     /// A grain's `ctx.this()` stays subscribed after passivation, and a message reactivates it. Stopping
-    /// the grain unsubscribes it. If the grain moves, the subscription ends and the grain is activated
-    /// on its new node, so subscribe in the start hook.
+    /// the grain unsubscribes it. If the grain moves or its node crashes, the subscription ends and the
+    /// grain is activated on its new node, so subscribe in the start hook.
     ///
     /// # Errors
     ///
     /// Fails if there are [too many](crate::system::ActorSystemBuilder::max_topic_subscribers)
-    /// subscribers or the system has shut down.
+    /// subscribers, the system has shut down, or a grain has [no start hook](TopicError::NoStartHook).
     pub fn subscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> Result<(), TopicError> {
         self.subscribe_recipient(actor.recipient())
     }

@@ -49,6 +49,12 @@ pub enum TopicError {
          `max_topic_subscribers`"
     )]
     TooManySubscribers(usize),
+    /// The grain at this path has no start hook, so nothing would subscribe it again after a crash.
+    #[error(
+        "a crash would end the subscription of `{0}`, which has no start hook; subscribe in `#[on(start)]`, \
+         or register the kind with `transient_subscriptions`"
+    )]
+    NoStartHook(String),
     /// The system has shut down.
     #[error("cannot subscribe: the system has shut down")]
     ShutDown,
@@ -293,6 +299,9 @@ impl<M: Send + 'static> Registry<M> {
             && !is_name(group)
         {
             return Err(TopicError::NameInvalid(group.to_owned()));
+        }
+        if recipient.cannot_subscribe_again() {
+            return Err(TopicError::NoStartHook(recipient.path().to_string()));
         }
         let recipient = recipient.to_subscriber();
         let id = self.next.fetch_add(1, Ordering::Relaxed);

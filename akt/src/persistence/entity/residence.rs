@@ -44,6 +44,14 @@ impl Entity {
         self.core().stage(record, Changes::put);
     }
 
+    /// Only a step of the grain can do this while it is active, because any other step may subscribe again.
+    pub(super) fn delete_ended_subscription(&self) {
+        let grains = self.journal.grains.get();
+        if grains.is_some_and(|grains| !grains.is_subscribed(&self.id)) {
+            self.core().cancel_reminder(Residence::Subscribed.name());
+        }
+    }
+
     /// Tells the grain service of a change to the record, once it may be committed.
     pub(super) fn announce_kept(&self, is_kept: bool) {
         self.kept.0.fetch_add(PENDING, Ordering::Relaxed);

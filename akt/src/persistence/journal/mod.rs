@@ -166,6 +166,10 @@ pub(crate) trait DurableGrains: Send + Sync {
     #[cfg(feature = "cluster")]
     fn kept_changed(&self, entity: &EntityId, is_kept: bool);
 
+    /// Returns `true` if the grain is in a topic or a group router of this node.
+    #[cfg(feature = "cluster")]
+    fn is_subscribed(&self, entity: &EntityId) -> bool;
+
     /// Follows the commit that has stopped keeping a grain alive. akt 0.1 kept such grains in the control log.
     fn unlist_kept(&self, entity: &EntityId);
 

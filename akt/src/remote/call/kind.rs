@@ -34,6 +34,7 @@ const SAVE: u8 = 10;
 const ERASE_DROPPED: u8 = 11;
 const KEEP_ALIVE: u8 = 12;
 const END_KEEP_ALIVE: u8 = 13;
+const UNSUBSCRIBED: u8 = 14;
 
 /// Why a peer's bytes are no kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -87,6 +88,7 @@ pub(super) fn encode(kind: &CallKind, out: &mut AlignedBuffer) {
         CallKind::EraseDropped => put(ERASE_DROPPED, &[], &[]),
         CallKind::KeepAlive(true) => put(KEEP_ALIVE, &[], &[]),
         CallKind::KeepAlive(false) => put(END_KEEP_ALIVE, &[], &[]),
+        CallKind::Unsubscribed => put(UNSUBSCRIBED, &[], &[]),
     }
 }
 
@@ -124,6 +126,7 @@ pub(in crate::remote) fn decode(
         ERASE_DROPPED => CallKind::EraseDropped,
         KEEP_ALIVE => CallKind::KeepAlive(true),
         END_KEEP_ALIVE => CallKind::KeepAlive(false),
+        UNSUBSCRIBED => CallKind::Unsubscribed,
         tag => return Err(MalformedKind::Tag(tag)),
     };
 
@@ -185,6 +188,7 @@ pub(in crate::remote) mod tests {
             CallKind::EraseDropped,
             CallKind::KeepAlive(true),
             CallKind::KeepAlive(false),
+            CallKind::Unsubscribed,
         ]
     }
 
@@ -228,7 +232,7 @@ pub(in crate::remote) mod tests {
             let for_handler = decode(&mut whole.clone(), MethodId::of("read"), Encoding::Named);
             assert_eq!(for_handler.is_ok(), kind.names_handler(), "{kind:?}");
         }
-        for tag in [0, END_KEEP_ALIVE + 1] {
+        for tag in [0, UNSUBSCRIBED + 1] {
             assert_eq!(read(vec![tag].into()), Err(MalformedKind::Tag(tag)));
         }
         for length in [0, DURABLE_NAME_BYTES + 1] {

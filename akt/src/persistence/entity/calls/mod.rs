@@ -122,7 +122,10 @@ pub(super) fn open(
         CallKind::Wake { now } => wake_at(entity, *now),
         // The activation and the call hook have done all that these ask for.
         CallKind::Preload | CallKind::AuthorizeEvents => {}
-        CallKind::Save | CallKind::EraseDropped | CallKind::KeepAlive(_)
+        CallKind::Save
+        | CallKind::EraseDropped
+        | CallKind::KeepAlive(_)
+        | CallKind::Unsubscribed
             if call.origin != Origin::Service =>
         {
             return call.refuse(SendFault::Unauthorized.into());
@@ -131,6 +134,11 @@ pub(super) fn open(
         CallKind::KeepAlive(is_kept) => {
             #[cfg(feature = "cluster")]
             entity.keep_alive(*is_kept);
+            return probe(entity, call.sink.take());
+        }
+        CallKind::Unsubscribed => {
+            #[cfg(feature = "cluster")]
+            entity.delete_ended_subscription();
             return probe(entity, call.sink.take());
         }
         CallKind::Save => return probe(entity, call.sink.take()),
