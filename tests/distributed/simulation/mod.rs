@@ -21,6 +21,7 @@ mod keep_alive;
 mod lease;
 mod live;
 mod liveness;
+mod many_residents;
 mod migrated_fields;
 mod moving_timers;
 mod names;
