@@ -172,10 +172,12 @@ pub(crate) fn stash_stored(entity: &Entity, call: InboundCall) -> InboundCall {
     let stashed = entity.core().stash(&entity.context(), &call);
     let Some(due) = stashed else {
         // A reply either keeps the stored call parked, or tells its own caller if the stash is lost.
-        if call.sink.is_none() {
-            refuse_stash(entity, &entity.method_name(call.method));
+        if call.sink.is_some() {
+            return call;
         }
-        return call;
+        // The stash outlasts the rollback, so it gets a call without an effect.
+        refuse_stash(entity, &entity.method_name(call.method));
+        return InboundCall::bare(CallKind::Wake { now: 0 });
     };
     // This runs user destructors and the sink, so the state must be unlocked.
     call.refuse(AskFault::NoReply);

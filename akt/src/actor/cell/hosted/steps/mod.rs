@@ -92,15 +92,18 @@ impl<A> Ctx<A> {
             return message;
         };
         let mut loopback = Loopback::named(crate::wire::Purpose::Storage);
-        if let Err(unsent) = message.encode(&mut loopback) {
+        let placeholder = match message.encode(&mut loopback) {
+            Ok(()) => gate.stash(loopback.into_call()),
             // A reply either keeps the stored call parked, or tells its own caller if the stash is lost.
-            if !unsent.message.is_ask() {
+            Err(unsent) if unsent.message.is_ask() => return unsent.message,
+            // The stash outlasts the rollback, so it gets a call without an effect.
+            Err(unsent) => {
                 gate.note(Fact::UnstoredStash(unsent.message.method()));
+                InboundCall::bare(CallKind::Wake { now: 0 })
             }
-            return unsent.message;
-        }
+        };
         let mut slot = None::<P>;
-        slot.set_inbound(Box::new(gate.stash(loopback.into_call())));
+        slot.set_inbound(Box::new(placeholder));
         crate::actor::cell::message::take(&mut slot)
     }
 }
