@@ -52,7 +52,9 @@ pub(crate) fn with_request_key<P: WireProtocol>(
     let Some(request) = crate::actor::call::message_context::request_scope() else {
         return Ok(message);
     };
-    if message.is_special() || message.only_reads() {
+    // A protocol does not say whether a method writes. One that returns a stream is taken for a read.
+    let reads = message.only_reads() && (!P::DECLARED || message.replies_with_stream());
+    if message.is_special() || reads {
         return Ok(message);
     }
     // An ask logs itself, with its outcome.

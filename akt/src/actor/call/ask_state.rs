@@ -131,7 +131,10 @@ impl AskState {
     /// Notes the ask in the log of the running handler or route, unless it is safe to repeat whatever its outcome.
     #[cold]
     fn log<P: Protocol>(&mut self, log: Arc<AskLog>, target: &ActorRef<P>, message: &P) {
-        let reads = message.only_reads();
+        // Each method of a protocol takes `&self`, whatever its handler does.
+        let may_store =
+            P::DECLARED && (target.has_admission_control() || target.is_of_unknown_kind());
+        let reads = message.only_reads() && !may_store;
         let is_repeatable = message.is_idempotent() || target.has_key();
         if (is_repeatable && !log.is_of_route()) || (reads && message.is_immediate()) {
             return;

@@ -47,7 +47,8 @@ impl<G: Callee> GrainTarget<G> {
         if G::IS_DURABLE
             && let Some(log) = current::ask_log()
             && !(message.is_ask() || message.is_special())
-            && !(message.is_idempotent() || message.only_reads())
+            && !message.is_idempotent()
+            && (<G::Messages as Protocol>::DECLARED || !message.only_reads())
         {
             LoggedAsk::new(log, message.method(), Effect::Always).end(Fate::Handled);
         }
