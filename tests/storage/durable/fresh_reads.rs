@@ -645,13 +645,15 @@ fn idle_cluster_has_little_traffic_and_few_store_operations() {
     let bytes = rate(sim.bytes_sent() - bytes_before);
     let operations = rate(operations.load(Ordering::Relaxed));
     println!("per node and second: {bytes:.0} bytes, {operations:.1} store operations");
-    assert!(bytes <= 92_500.0 && operations <= 10.0);
+    assert!(bytes <= 92_500.0 && operations <= 6.0);
 }
 
 /// To a newcomer, the record of a paused node looks like that of a killed one.
 #[test]
 fn newcomer_waits_only_as_long_as_a_silent_host_could_answer_from_memory() {
     const NEWCOMER: usize = 2;
+    // A node with a fixed port first listens for a running cluster.
+    const FOUNDING_WAIT: Duration = SECOND;
     let cases = [(1, "kill", 2), (1, "pause", 2), (2, "pause", 3)];
     for (hosts, fault, seconds) in cases {
         // The fault comes at different times between two reads of the list of hosts.
@@ -685,7 +687,7 @@ fn newcomer_waits_only_as_long_as_a_silent_host_could_answer_from_memory() {
             };
             sim.start(writer);
             sim.run_on(writer, write(2)).unwrap();
-            let waited = sim.elapsed() - began;
+            let waited = sim.elapsed() - began - FOUNDING_WAIT;
             assert!(waited <= seconds * SECOND, "{case}: {waited:?}");
 
             // The call must reach the grain before the next read of the list ends.
