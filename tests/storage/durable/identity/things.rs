@@ -133,7 +133,7 @@ counter!(
 );
 
 counter!(Euros, grain(key = u64, name = "bank.Price", durable), euros);
-counter!(Both, grain(key = u64, name = "bank.Price", durable), euros, cents: Option<u64>);
+counter!(Both, grain(key = u64, name = "bank.Price", durable), #[default] euros, cents: Option<u64>);
 
 #[grain(key = u64, name = "bank.Price", durable(drop_fields("euros")))]
 #[derive(Default)]
