@@ -52,21 +52,7 @@ impl<M: Wire + Sync> DurableQueue<M> for FileQueue<M> {
     async fn load(&mut self, at_least: u64) -> Result<Loaded<M>, QueueError> {
         let database = Arc::clone(&self.database);
         let name = Arc::clone(&self.name);
-        let load_and_record = move |transaction: &WriteTransaction| {
-            let loaded = load::<M>(transaction, &name, at_least)?;
-            let expected = full_wire_name::<M>();
-            let has_messages = !loaded.unconfirmed.is_empty() || !loaded.rejected.is_empty();
-            match record_type(transaction, &name, &expected)? {
-                Some(stored) if has_messages && is_another_type::<M>(&expected, &stored) => {
-                    Err(QueueError::OtherType {
-                        stored: stored.into(),
-                        expected: expected.into(),
-                    })
-                }
-                _ => Ok(loaded),
-            }
-        };
-        blocking(move || database.transact(load_and_record)).await
+        blocking(move || database.transact(|tx| load::<M>(tx, &name, at_least))).await
     }
 
     /// Serializes the message an extra time, so that an unreadable message is rejected before it
@@ -105,8 +91,20 @@ fn load<M: Wire + Sync>(
         .map_err(failed)?;
     let mut loaded = Loaded::new(log, epoch, next, unconfirmed);
     loaded.unreadable = unreadable;
-    RejectedTable::open(transaction, name)?.load_into(&mut loaded)?;
-    Ok(loaded)
+    let has_converted = RejectedTable::open(transaction, name)?.load_into(&mut loaded)?;
+
+    // A rejected message outlasts a change of the queue's type, so its own type can return for it.
+    let has_messages = !loaded.unconfirmed.is_empty() || has_converted;
+    let expected = full_wire_name::<M>();
+    match record_type(transaction, name, &expected)? {
+        Some(stored) if has_messages && is_another_type::<M>(&expected, &stored) => {
+            Err(QueueError::OtherType {
+                stored: stored.into(),
+                expected: expected.into(),
+            })
+        }
+        _ => Ok(loaded),
+    }
 }
 
 /// Records the message type of a queue, and returns the previous one if it was different.

@@ -9,7 +9,7 @@ use ::redb::{ReadableTable, Table, TableDefinition, WriteTransaction};
 use crate::integration::redb::record::{FORMAT_2, Record};
 use crate::integration::redb::store::failed;
 use crate::pattern::delivery::{Loaded, QueueError, Rejection};
-use crate::wire::Wire;
+use crate::wire::{Wire, fingerprint};
 
 /// The queue's name and the message's sequence number.
 type Key = (&'static str, u64);
@@ -50,7 +50,9 @@ impl<'a> RejectedTable<'a> {
         Ok(())
     }
 
-    pub(super) fn load_into<M: Wire>(&self, loaded: &mut Loaded<M>) -> Result<(), QueueError> {
+    /// Returns `true` if it has loaded a message that a type with another fingerprint wrote.
+    pub(super) fn load_into<M: Wire>(&self, loaded: &mut Loaded<M>) -> Result<bool, QueueError> {
+        let mut has_converted = false;
         let keys = (self.queue, 0)..=(self.queue, u64::MAX);
         for entry in self.table.range(keys).map_err(failed)? {
             let (key, row) = entry.map_err(failed)?;
@@ -61,6 +63,7 @@ impl<'a> RejectedTable<'a> {
             })?;
             match record.decode::<M>() {
                 Ok(message) => {
+                    has_converted |= record.fingerprint != fingerprint::<M>();
                     let rejection = Rejection::new(seq, attempts, Arc::from(reason));
                     loaded.rejected.push((rejection, Arc::new(message)));
                 }
@@ -68,6 +71,6 @@ impl<'a> RejectedTable<'a> {
                 Err(error) => loaded.unreadable.push((seq, Arc::from(error.to_string()))),
             }
         }
-        Ok(())
+        Ok(has_converted)
     }
 }
