@@ -116,7 +116,7 @@ async fn add(
         "read" => drop(basket.items().await?),
         "local" => basket.add_locally(1).await?,
         "reader" => {
-            let reader = system.grain::<Basket>("reader".into());
+            let reader = system.grain::<Basket>("go-between".into());
             reader.pass_on(name).await?;
         }
         "actor" => system.spawn(Porter).await.unwrap().fill(basket).await?,
