@@ -155,11 +155,15 @@ pub(super) async fn run(host: &Arc<Host>, remote: &Remote, arrivals: &Arrivals) 
     let mut busy = BTreeSet::new();
     let mut requests = FuturesUnordered::new();
     loop {
-        let view = Arc::clone(&coordinator.view());
-        if view.is_joined {
-            if followed != Some(view.epoch) {
-                follow_hosts(host, &view.layout, followed.is_none()).await;
-                followed = Some(view.epoch);
+        // A handoff waits until nobody holds the earlier view.
+        let (epoch, is_joined, layout) = {
+            let view = coordinator.view();
+            (view.epoch, view.is_joined, Arc::clone(&view.layout))
+        };
+        if is_joined {
+            if followed != Some(epoch) {
+                follow_hosts(host, &layout, followed.is_none()).await;
+                followed = Some(epoch);
             }
             let arrived = std::mem::take(&mut copies.state.lock().arrived);
             for key in arrived {
@@ -179,8 +183,8 @@ pub(super) async fn run(host: &Arc<Host>, remote: &Remote, arrivals: &Arrivals) 
                 busy.remove(&node);
             }
             () = copies.changed.notified() => {}
-            () = coordinator.changed(view.epoch) => {}
-            () = time::sleep(JOIN_POLL), if !view.is_joined => {}
+            () = coordinator.changed(epoch) => {}
+            () = time::sleep(JOIN_POLL), if !is_joined => {}
         }
     }
 }
