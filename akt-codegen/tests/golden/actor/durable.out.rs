@@ -183,6 +183,16 @@ impl ::akt::__private::ActorSpec for Account {
     .discard(& ["note"]); { self.balance = __parts.part("balance|sum",
     ::core::option::Option::None, ::akt::__private::CollectionProbe:: < u64 >
     ::with_migration(::akt::__private::stored_part_of:: < u64 > ())) ?; }
+    ::core::result::Result::Ok(()) } fn clone_fields(& self, __clones : & mut
+    ::akt::__private::FieldClones) { use ::akt::__private::NotCollection as _; __clones
+    .push(::akt::__private::CollectionProbe:: < u64 > ::clone_field(& self.balance)); }
+    fn restore_fields(& mut self, __saved : & mut ::akt::__private::SavedFields < '_ >,)
+    -> ::core::result::Result < (), ::akt::__private::NamedError > { use
+    ::akt::__private::NotCollection as _; { ::akt::__private::CollectionProbe:: < u64 >
+    ::put_back(& mut self.balance, __saved.next_clone()); __saved.restore(& mut self
+    .balance, ::akt::__private::CollectionProbe:: < u64 > ::IS_COLLECTION,
+    ::akt::__private::CollectionProbe:: < u64 >
+    ::with_migration(::akt::__private::stored_part_of:: < u64 > ())) ?; }
     ::core::result::Result::Ok(()) } fn replay(& mut self, __event : &
     [::core::primitive::u8]) -> ::core::result::Result < (), ::akt::__private::NamedError
     > { ::akt::__private::replay_event:: < Self > (self, __event) } }
@@ -198,6 +208,9 @@ impl ::akt::__private::ActorSpec for Account {
     describe_stored(__schema : & mut ::akt::__private::StoredSchema) { __schema
     .version(2); __schema.field("balance", ::akt::__private::stored_part_of:: < u64 >
     ()); __schema.annotate_names("balance|sum"); __schema.annotate_dropped(& ["note"]);
+    use ::akt::__private::NotCollection as _; __schema.annotate_undo("balance",
+    ::akt::__private::CollectionProbe:: < u64 > ::IS_CLONE,
+    ::akt::__private::CollectionProbe:: < u64 > ::IS_COLLECTION);
     ::akt::__private::describe_events:: < Self > (__schema); } } #[automatically_derived]
     impl ::akt::__private::EventSourced for Account { type Event = Event; }
 }

@@ -103,6 +103,9 @@ const _: () = {
                 ::core::option::Option::None,
             )
         };
+        const UNDONE_FIELDS: ::core::option::Option<
+            &'static [&'static ::core::primitive::str],
+        > = ::core::option::Option::None;
         #[inline]
         fn is_immediate(&self) -> ::core::primitive::bool {
             match self {
