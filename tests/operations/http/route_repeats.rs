@@ -19,7 +19,7 @@ pub trait Sink {
     fn add(&self, item: u32);
 }
 
-#[grain(key = String, name = "Basket", durable)]
+#[grain(key = String, name = "Basket", durable, states(Open, Sealed))]
 #[derive(Default)]
 pub struct Basket {
     items: Vec<u32>,
@@ -35,6 +35,12 @@ impl Basket {
     #[handler(local)]
     pub fn add_locally(&mut self, item: u32) {
         self.items.push(item);
+    }
+
+    #[handler(in = Open, otherwise = reject)]
+    pub fn seal(&mut self, ctx: &mut Ctx<Self>) {
+        self.items.push(9);
+        ctx.become_(BasketState::Sealed);
     }
 
     /// Only reads its own state.
@@ -88,6 +94,12 @@ impl Porter {
         basket.add(1).await?;
         basket.add(1).await
     }
+
+    #[handler]
+    async fn seal_twice(&mut self, basket: BasketRef) {
+        let _ = basket.seal().await;
+        let _ = basket.seal().await;
+    }
 }
 
 /// Adds the items of the header `Items`, which stands for whatever differs between attempts. Item 0 is an outage.
@@ -120,6 +132,10 @@ async fn add(
             reader.pass_on(name).await?;
         }
         "actor" => system.spawn(Porter).await.unwrap().fill(basket).await?,
+        "seal" => {
+            let porter = system.spawn(Porter).await.unwrap();
+            porter.seal_twice(basket).await?;
+        }
         "grain" => clerk.fill(name).await?,
         _ => {
             let (durable, other) = clerk.sinks(name).await?;
@@ -213,6 +229,13 @@ fn retry_doubles_no_effect_however_the_route_reaches_the_grain() {
     problem(&send(&server, "local/a", "1", Some("1")), 500, "internal");
     assert_eq!(send(&server, "local/a", "1", None).status, 204);
     assert_eq!(items(&server, "a"), [1]);
+}
+
+#[test]
+fn relayed_calls_obey_the_state_of_their_grain() {
+    let (server, _node) = start();
+    assert_eq!(send(&server, "seal/a", "1", Some("1")).status, 204);
+    assert_eq!(items(&server, "a"), [9]);
 }
 
 #[test]

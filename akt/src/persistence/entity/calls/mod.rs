@@ -15,6 +15,7 @@ use super::proto::{Key, ReplyStep};
 use super::transaction::join::admit_transaction;
 use crate::actor::call::kind::CallKind;
 use crate::actor::call::origin::Origin;
+use crate::actor::call::request_keys::RouteCall;
 use crate::actor::step::StepNumber;
 use crate::actor::step::output::{ClaimOutcome, Output, Verdict};
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, Ticket};
@@ -69,9 +70,14 @@ pub(super) fn poll_chain(entity: &Entity, call: &InboundCall) -> bool {
 /// Returns the plain call that opening `call` would pass to a handler.
 pub(super) fn peek(entity: &Entity, call: &InboundCall) -> Option<InboundCall> {
     let key = key_of(entity, call);
+    // The calls that are relayed for one attempt at a request share a key, and each of them runs.
+    let is_relayed = matches!(call.kind(), CallKind::Keyed(given)
+        if matches!(RouteCall::of(given), Some(RouteCall::Relayed)));
     let mut core = entity.core();
     if let Some(key) = key
-        && !matches!(core.earlier_call(&key), Ok(None))
+        && !core
+            .earlier_call(&key)
+            .is_ok_and(|earlier| earlier.is_none() || is_relayed)
     {
         return None;
     }
