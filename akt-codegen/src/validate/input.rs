@@ -75,7 +75,8 @@ pub(crate) fn serde_is_not_bypassed(model: &Message, diagnostics: &mut Diagnosti
 pub(crate) fn with_derive_above(model: &Message, diagnostics: &mut Diagnostics) {
     let ident = &model.ident;
     let derive = model.serde_option(DERIVES_DESERIALIZE);
-    if derive.is_none_or(|derive| derive.value == PRESUMED) && has_unaliased_rename(model) {
+    let may_deserialize_above = derive.is_none_or(|derive| derive.value == PRESUMED);
+    if may_deserialize_above && has_unaliased_rename(model) {
         diagnostics.report(
             &Code::SERDE_BYPASSED,
             ident,
@@ -83,7 +84,7 @@ pub(crate) fn with_derive_above(model: &Message, diagnostics: &mut Diagnostics) 
             "move `#[message]` above the derives",
         );
     }
-    if let Some(check) = &model.check {
+    if may_deserialize_above && let Some(check) = &model.check {
         diagnostics.report(
             &Code::SERDE_BYPASSED,
             check,
