@@ -282,16 +282,19 @@ mod tests {
     }
 
     #[test]
-    fn golden_file_loads() {
-        let path = concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/../tests/compat/host-record-1.cbor"
-        );
-        let expected = host("eu", 7);
-        let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
-        if may_write && !std::fs::exists(path).unwrap() {
-            std::fs::write(path, cbor::encode(&expected)).unwrap();
+    fn golden_files_load() {
+        for (version, has_started_alone) in [(1, false), (2, true)] {
+            let root = env!("CARGO_MANIFEST_DIR");
+            let path = format!("{root}/../tests/compat/host-record-{version}.cbor");
+            let expected = HostRecord {
+                has_started_alone,
+                ..host("eu", 7)
+            };
+            let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
+            if may_write && !std::fs::exists(&path).unwrap() {
+                std::fs::write(&path, cbor::encode(&expected)).unwrap();
+            }
+            assert_eq!(HostRecord::decode(&std::fs::read(path).unwrap()), expected);
         }
-        assert_eq!(HostRecord::decode(&std::fs::read(path).unwrap()), expected);
     }
 }
