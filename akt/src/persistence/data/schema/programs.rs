@@ -54,9 +54,9 @@ pub(crate) struct Program {
 /// When a program has stopped registering a name.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Dropped {
-    /// The previous release has registered it.
+    /// The previous release may have registered it.
     Now,
-    /// A release or a binary of the program has already started without it, or no record says that it was the program's.
+    /// A release or a binary of the program has already started without it, or it was recorded under another system name.
     Earlier,
 }
 
@@ -109,14 +109,12 @@ impl Programs {
             !self.is_retired(name)
         };
         if was_registered {
-            // Without a record of its own, the program may be a new one beside the owner of the name.
+            // A program without a record may be a new one beside the owner of the name.
             let mut own = self.groups.iter().filter(|(it, _)| *it == program.name);
-            let was_own = own.any(|(_, group)| group.contains(name));
-            return Some(if was_own {
-                Dropped::Now
-            } else {
-                Dropped::Earlier
-            });
+            if self.has_group_with(name) && !own.any(|(_, group)| group.contains(name)) {
+                return Some(Dropped::Earlier);
+            }
+            return Some(Dropped::Now);
         }
 
         let is_own = |system_name: &String| {
