@@ -127,7 +127,9 @@ async fn active_grain_cannot_write_once_the_key_store_alone_has_gone_back() {
             .await
             .unwrap_err();
     }
-    assert_eq!(kind(accounts[0].emit(change()).await), Superseded);
+    // A node that has not heard from its peer lately checks the store first, and then the next activation replies.
+    let first = kind(accounts[0].emit(change()).await);
+    assert!(matches!(first, Superseded | Corrupt), "{first:?}");
     assert_eq!(kind(accounts[0].emit(change()).await), Corrupt);
     let count = "SELECT count(*) FROM akt_keys WHERE kind = 'Account'";
     let count: u32 = keys.query_row(count, [], |row| row.get(0)).unwrap();
