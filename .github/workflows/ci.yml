@@ -35,7 +35,7 @@ jobs:
           - name: services
             command: .ci/run tools services
           - name: mongodb
-            command: .ci/full mongodb
+            command: .ci/full mongodb long
     steps:
       - uses: actions/checkout@v4
         with:
