@@ -345,3 +345,39 @@ async fn rejected_golden_file_loads() {
     assert_eq!((changed.rejected.len(), changed.unreadable.len()), (0, 1));
     assert_eq!(queue.load(0).await.unwrap().rejected, loaded.rejected);
 }
+
+/// Returns a compressed store whose queue has rejected a charge, and has then changed its type.
+async fn store_with_a_rejection_of_another_type() -> Vec<u8> {
+    let file = StoreFile::new("write-rejected-types");
+    let store = DeliveryStore::open(&file.0).await.unwrap();
+    let mut queue = store.queue::<Charge>("bills");
+    let epoch = queue.load(0).await.unwrap().epoch;
+    let mut batch = Batch::new(vec![(1, Arc::new(Charge { cents: 5 }))], Vec::new());
+    batch.rejected.push(rejection());
+    queue.write(epoch, &batch).await.unwrap();
+
+    let refused = store.queue::<Refund>("bills").load(0).await.err();
+    assert!(matches!(refused, Some(QueueError::OtherType { .. })));
+    store.queue::<Order>("bills").load(0).await.unwrap();
+    drop(queue);
+    drop(store);
+    zstd::encode_all(fs::read(&file.0).unwrap().as_slice(), 19).unwrap()
+}
+
+/// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
+#[tokio::test]
+async fn rejected_message_loads_only_with_a_version_of_its_type() {
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("compat/delivery-rejected-2.redb.zst");
+    let current = store_with_a_rejection_of_another_type().await;
+    if env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") && !golden.exists() {
+        fs::write(&golden, &current).unwrap();
+    }
+    for compressed in [current, fs::read(golden).unwrap()] {
+        let file = StoreFile::decompress("rejected-types", &compressed);
+        let store = DeliveryStore::open(&file.0).await.unwrap();
+        let other = store.queue::<Refund>("bills").load(0).await.unwrap();
+        assert_eq!((other.rejected.len(), other.unreadable.len()), (0, 1));
+        let newer = store.queue::<NotedCharge>("bills").load(0).await.unwrap();
+        assert_eq!(newer.rejected[0].1.cents, 5);
+    }
+}

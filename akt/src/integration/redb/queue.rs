@@ -1,5 +1,5 @@
-//! A queue stored in four redb tables: heads, messages, rejected messages and types. Each load or
-//! write is one transaction.
+//! A queue stored in redb tables of heads, messages and types, and in those of [rejected messages](super::rejected).
+//! Each load or write is one transaction.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -91,20 +91,24 @@ fn load<M: Wire + Sync>(
         .map_err(failed)?;
     let mut loaded = Loaded::new(log, epoch, next, unconfirmed);
     loaded.unreadable = unreadable;
-    let has_converted = RejectedTable::open(transaction, name)?.load_into(&mut loaded)?;
 
-    // A rejected message outlasts a change of the queue's type, so its own type can return for it.
-    let has_messages = !loaded.unconfirmed.is_empty() || has_converted;
     let expected = full_wire_name::<M>();
-    match record_type(transaction, name, &expected)? {
-        Some(stored) if has_messages && is_another_type::<M>(&expected, &stored) => {
-            Err(QueueError::OtherType {
-                stored: stored.into(),
-                expected: expected.into(),
-            })
-        }
-        _ => Ok(loaded),
+    let is_another = |stored: &str| is_another_type::<M>(&expected, stored);
+    let mut rejected = RejectedTable::open(transaction, name)?;
+    let previous = rejected.load_into(&mut loaded, is_another)?;
+    let Some(stored) = record_type(transaction, name, &expected)? else {
+        return Ok(loaded);
+    };
+    if (!loaded.unconfirmed.is_empty() || previous.has_converted) && is_another(&stored) {
+        return Err(QueueError::OtherType {
+            stored: stored.into(),
+            expected: expected.into(),
+        });
     }
+
+    // A rejected message outlasts the change, so that any version of its own type can return for it.
+    rejected.record_type(&previous.seqs, &stored)?;
+    Ok(loaded)
 }
 
 /// Records the message type of a queue, and returns the previous one if it was different.
