@@ -15,6 +15,7 @@
 //! | send events to a broker | [`Projection::publish`], [`Publisher`] |
 //! | monitor, pause, resume or rebuild | [`ProjectionHandle`] |
 
+mod abandoned;
 mod backfill;
 mod build;
 mod builder;
@@ -31,7 +32,6 @@ mod parts;
 mod publish;
 mod query;
 mod record;
-mod renamed;
 mod rewind;
 mod runner;
 mod seek;
@@ -41,6 +41,7 @@ mod status;
 mod tables;
 mod wakeups;
 
+pub(crate) use abandoned::report_dropped;
 pub use builder::{OnError, Projection};
 pub use error::{BoxError, ProjectionError};
 pub use feed::{Event, Feed};
@@ -52,7 +53,6 @@ pub use handler::{SkippedEvent, Transaction};
 pub(crate) use identity::Added;
 pub use publish::{BrokerMessage, Payload, PublishError, Publisher};
 pub use query::{EventStream, Offset};
-pub(crate) use renamed::report_dropped;
 #[cfg(feature = "metrics")]
 pub(crate) use service::{Stats, stats};
 pub use status::{LastError, State, Status};

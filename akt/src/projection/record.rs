@@ -26,6 +26,9 @@ use crate::persistence::store::{
     StoredProjection, bounded,
 };
 
+/// The key of [`Control::abandoned_since`] in the stored map of failures. No slice and no [`Build`] has it.
+const ABANDONED_KEY: u16 = 0x7fff;
+
 /// The numbers are part of the stored format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Mode {
@@ -50,6 +53,8 @@ pub(super) struct Control {
     pub(super) failures: BTreeMap<u16, u64>,
     pub(super) skips: BTreeMap<u16, u64>,
     pub(super) last_error: Option<StoredError>,
+    /// Since when the projection has kept unread events [without a runner](super::abandoned), in milliseconds since the Unix epoch.
+    pub(super) abandoned_since: Option<u64>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -64,6 +69,9 @@ impl Control {
         let mut copy = self.clone();
         if let Some(build) = copy.build {
             build.insert_into(&mut copy.failures);
+        }
+        if let Some(since) = copy.abandoned_since {
+            copy.failures.insert(ABANDONED_KEY, since);
         }
         format::encode(&(
             copy.mode as u8,
@@ -92,6 +100,7 @@ impl Control {
             mode: known.ok_or_else(|| format!("unknown mode {mode}"))?,
             is_set_up,
             build: Build::take_from(&mut failures),
+            abandoned_since: failures.remove(&ABANDONED_KEY),
             runners,
             owners,
             failures,

@@ -18,7 +18,7 @@ use super::parts::SEPARATOR;
 use super::record::{Control, Record};
 use super::runner::Runner;
 use super::stall::Backlog;
-use super::{Added, ProjectionError, identity, import, renamed};
+use super::{Added, ProjectionError, abandoned, identity, import};
 use crate::actor::call::origin::Origin;
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::join::join_all;
@@ -352,13 +352,13 @@ impl Registered {
         let backfills =
             Backfiller::run(Arc::clone(&runner.definition), system.clone(), assigned).boxed();
         let runner = Origin::Service.around(runner.run().boxed());
-        let renames = renamed::check(cluster.clone(), vec![kind]).boxed();
+        let abandoned = abandoned::check(cluster.clone(), vec![kind]).boxed();
         let journal = Journal::of(system);
         let task = task::spawn_on(system.runtime(), async move {
             tokio::select! {
                 biased;
                 () = runner => {}
-                _ = join3(keep_purging(&journal, &*store, kind), renames, backfills) => {}
+                _ = join3(keep_purging(&journal, &*store, kind), abandoned, backfills) => {}
             }
         });
         let entry = Running {

@@ -1,5 +1,9 @@
 //! State changes, and the deletion of events that projections have not read.
 
+use std::time::SystemTime;
+
+use akt::node::NodeBuilder;
+use akt::persistence::store::{ProjectionChange, ProjectionWrite};
 use akt_tests::support::Warnings;
 
 use crate::projection::fixtures::*;
@@ -107,6 +111,100 @@ async fn only_projection_of_a_program_can_be_dropped_and_is_reported() {
     pass(secs(800)).await;
     let logged = warnings.take();
     assert_eq!(logged.matches("no member runs").count(), 1, "{logged}");
+}
+
+fn on_day(store: &MemoryStore, day: u64) -> NodeBuilder {
+    let now = SystemTime::UNIX_EPOCH + secs(day * 24 * 3600);
+    builder(store.clone()).system(|it| it.wall_clock_from(now))
+}
+
+/// Runs a release without projections that deletes one event. Returns the number of stored events after its check.
+async fn run_without_projection(store: &MemoryStore, day: u64) -> usize {
+    let node = on_day(store, day).start().await.unwrap();
+    deposit(&node, "a", [day]).await;
+    node.grain::<Account>("a".into()).close().await.unwrap();
+    pass(secs(800)).await;
+    let stored = accounts().history(node.system(), Offset::START);
+    let count = stored.count().await;
+    node.shutdown().await;
+    count
+}
+
+async fn run_with_projection(
+    store: &MemoryStore,
+    day: u64,
+    projection: Projection<String, Change>,
+) {
+    let node = on_day(store, day).projection(projection);
+    let node = node.start().await.unwrap();
+    pass(secs(10)).await;
+    node.shutdown().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn dropped_projection_keeps_deleted_events_for_30_days_and_then_halts() {
+    let seen = Seen::default();
+    let store = MemoryStore::new();
+    run_with_projection(&store, 0, seen.projection()).await;
+    assert_eq!(run_without_projection(&store, 1).await, 1);
+    assert_eq!(run_without_projection(&store, 30).await, 2);
+    assert_eq!(run_without_projection(&store, 32).await, 0);
+    assert_eq!(run_without_projection(&store, 33).await, 1);
+    assert_eq!(run_without_projection(&store, 63).await, 0);
+
+    let node = on_day(&store, 64).projection(seen.projection());
+    let node = node.start().await.unwrap();
+    deposit(&node, "a", [64]).await;
+    pass(secs(10)).await;
+    let projection = node.projection("p");
+    let halted = projection.status().await.unwrap();
+    assert_eq!((halted.state, halted.is_incomplete), (State::Halted, true));
+    assert!(last_error(&halted).contains("for 30 days"), "{halted:?}");
+    assert!(seen.of("a").is_empty());
+    projection.resume().await.unwrap();
+    caught_up(&projection).await;
+    assert_eq!(seen.of("a"), [64]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn projection_that_has_run_within_30_days_misses_no_event() {
+    let seen = Seen::default();
+    let store = MemoryStore::new();
+    run_with_projection(&store, 0, seen.projection()).await;
+    assert_eq!(run_without_projection(&store, 1).await, 1);
+    // Even a runner that handles nothing counts.
+    run_with_projection(&store, 29, seen.unless(|_| true)).await;
+    assert_eq!(run_without_projection(&store, 32).await, 2);
+    run_with_projection(&store, 90, seen.projection()).await;
+    assert_eq!(seen.of("a"), [1, 32]);
+}
+
+/// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
+#[tokio::test(start_paused = true)]
+async fn golden_file_of_a_dropped_projection_loads() {
+    let store = MemoryStore::new();
+    let path = "compat/projection-abandoned-1.bin";
+    let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
+    if may_write && !std::fs::exists(path).unwrap() {
+        let source = MemoryStore::new();
+        run_with_projection(&source, 0, Seen::default().projection()).await;
+        run_without_projection(&source, 1).await;
+        let stored = source.projections().load(Some("p")).await.unwrap();
+        std::fs::write(path, &stored[0].data).unwrap();
+    }
+    let write = ProjectionWrite {
+        name: "p".to_owned(),
+        kind: "Account".to_owned(),
+        version: 1,
+        change: ProjectionChange::Create {
+            data: std::fs::read(path).unwrap().into(),
+            offsets: Box::new([0; _]),
+        },
+        statements: Vec::new(),
+    };
+    store.projections().save(write).await.unwrap();
+    assert_eq!(run_without_projection(&store, 30).await, 1);
+    assert_eq!(run_without_projection(&store, 32).await, 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -55,6 +55,7 @@ impl Runner {
             self.update_retries();
             let mut control = self.record.control.clone();
             self.update_runners(&mut control.runners, is_stopping);
+            control.abandoned_since = None;
             self.apply_version_pin(&mut control);
             self.add_failures(&mut control);
             // Nobody may get slice 0 for the setup while a handler of the previous build runs.

@@ -37,6 +37,8 @@ enum Step {
     SecondProgram,
     /// Another program starts with only the things that every release has.
     SharingProgram,
+    /// A release without the thing takes an order and runs its background checks, and then 31 days pass.
+    RunsWithout,
     /// The store loses the records that akt 0.1 did not write.
     Downgraded,
 }
@@ -141,6 +143,11 @@ const CHANGES: &[Deploys] = &[
             SecondProgram,
             Starts(&[Old]),
         ],
+    },
+    Deploys {
+        name: "a removal, and a rollback after two months in which no event was deleted",
+        applies_to: |thing| thing == Thing::Projection,
+        steps: &[RunsWithout, RunsWithout, Starts(&[Old])],
     },
     Deploys {
         name: "a removal, a later addition that is less alike, and a rollback",
@@ -252,6 +259,13 @@ impl World {
                 let node = things::unchanged(self.program("reports"));
                 let node = self.thing.register(node, shared_forms(self.thing));
                 self.deploy(node, &[]).await?;
+            }
+            RunsWithout => {
+                let node = start_node(self.release(&[])).await?;
+                things::place_order(&node).await;
+                pass(800).await;
+                node.shutdown().await;
+                self.hours += 31 * 24;
             }
             Downgraded => {
                 for key in PROGRAM_RECORDS {

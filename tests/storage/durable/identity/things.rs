@@ -441,8 +441,13 @@ async fn exercise_task(node: &Node, form: Form) -> Result<(), String> {
     expect("the number of attempts", attempts as u64, 1)
 }
 
+/// Returns the number of orders so far.
+pub async fn place_order(node: &Node) -> u64 {
+    node.grain::<Orders>(1).place().await.unwrap()
+}
+
 async fn exercise_projection(node: &Node) -> Result<(), String> {
-    let orders = node.grain::<Orders>(1).place().await.unwrap();
+    let orders = place_order(node).await;
     pass(10).await;
     let mails = log(node.system()).count("mail");
     expect("the number of mails", mails as u64, orders)
