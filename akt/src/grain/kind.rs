@@ -87,6 +87,8 @@ pub(crate) struct Registration {
     /// Subscriptions of `ctx.this()` end with the activation.
     pub(super) has_transient_subscriptions: bool,
     pub(super) home: Option<Home>,
+    /// Identifies the `home` function and its settings within this executable. It is `None` if the function captures data.
+    pub(super) home_id: Option<u64>,
     pub(super) max_active: Option<usize>,
     /// `None` leaves it to whether a grain has something to lose.
     pub(super) is_evictable: Option<bool>,
@@ -320,6 +322,7 @@ impl<G: Grain> GrainKind<G> {
             kept: G::DURABILITY.map(|_| KeptKeys::default()),
             has_transient_subscriptions: false,
             home: None,
+            home_id: None,
             max_active: None,
             is_evictable: None,
             #[cfg(feature = "persistence")]
@@ -492,17 +495,36 @@ impl<G: Grain> GrainKind<G> {
     /// To detect conflicting functions, a node sends hashes of the kind's last 1,024 activated keys to
     /// trusted datacenters every five refresh intervals. That check only logs warnings.
     ///
-    /// A start reads stored keys for up to a second, and fails if a grain's home has become a datacenter that
-    /// does not use this store. The node then reads 256 keys per second, and warns of any others.
-    /// `NodeBuilder::check_schema` reads all keys.
+    /// A start applies the function to all stored keys, and fails if a grain's home has become a datacenter that
+    /// does not use this store. If the function captures nothing, only the first start of an executable reads them all.
+    /// So the function must not read a static or the environment. Pass such settings to [`home_with`](Self::home_with).
     #[cfg(feature = "datacenter")]
     pub fn home<S: Into<String>>(
         mut self,
         home: impl Fn(&G::Key) -> S + Send + Sync + 'static,
     ) -> Self {
+        self.home_with((), move |(), key| home(key))
+    }
+
+    /// Like [`home`](Self::home), for a function that depends on `settings`, such as a table of tenants.
+    ///
+    /// akt cannot compare the data that a closure captures, so with such a closure, every start reads all stored keys.
+    /// With this method, a start reads them only if the executable or the hash of `settings` has changed.
+    #[cfg(feature = "datacenter")]
+    pub fn home_with<C, S, F>(mut self, settings: C, home: F) -> Self
+    where
+        C: std::hash::Hash + Send + Sync + 'static,
+        S: Into<String>,
+        F: Fn(&C, &G::Key) -> S + Send + Sync + 'static,
+    {
+        use std::hash::{Hash, Hasher};
+
+        let mut id = xxhash_rust::xxh3::Xxh3::new();
+        (std::any::TypeId::of::<F>(), &settings).hash(&mut id);
+        self.erased.home_id = (size_of::<F>() == 0).then(|| id.finish());
         self.erased.home = Some(Box::new(move |key| {
             let key = KeyBytes::decode::<G::Key>(key).ok()?;
-            Some(home(&key).into())
+            Some(home(&settings, &key).into())
         }));
         self
     }

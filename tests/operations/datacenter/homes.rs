@@ -6,11 +6,14 @@ use std::time::Duration;
 
 use akt::admin::Admin;
 use akt::grain::GrainKind;
-use akt::persistence::store::StoreFuture;
-use akt::persistence::{MemoryStore, StoreError, StoreErrorKind};
+use akt::node::NodeBuilder;
+use akt::persistence::store::{EntityId, InspectableStore, LogSync, Snapshot, StoreFuture, Write};
+use akt::persistence::{MemoryStore, Store, StoreError, StoreErrorKind};
 use akt::prelude::*;
+use akt::wire::KeyBytes;
 use akt_tests::support::Warnings;
 use akt_tests::wrapper::{Hooks, Wrapper};
+use bytes::Bytes;
 
 use crate::admin::http::send;
 use crate::datacenter::fixtures::*;
@@ -108,32 +111,183 @@ async fn changed_home_is_refused_unless_it_shares_the_store() {
     start(node("eu", ["eu"; 3])).await.shutdown().await;
 }
 
-#[tokio::test]
-async fn changed_home_is_found_after_the_first_page() {
-    // Keys are listed by their bytes, which puts this one last among the first 512.
-    const MOVED: u64 = 511;
-    let warnings = Warnings::capture();
-    let store = MemoryStore::new();
-    let node = |moved_to: &'static str| {
-        let home = move |key: &u64| if *key == MOVED { moved_to } else { "eu" };
-        let kind = GrainKind::<Wallet>::default().home(home);
-        let node = bare(config("eu", &plane()).trust(["eu"]));
-        node.store(store.clone()).grain_kind(kind)
-    };
-    let eu = start(node("eu")).await;
-    for key in 0..=MOVED {
-        eu.grain::<Wallet>(key).add().await.unwrap();
+/// The number of wallets in a [`LargeStore`]. They fill two pages.
+const STORED: u64 = 512;
+
+/// Keys are listed by their bytes, which puts this one after all others.
+const LAST_KEY: u64 = 767;
+
+/// Makes two pages of keys take longer than any time limit of a start.
+struct SlowListing;
+
+impl Hooks for SlowListing {
+    fn before(&self, operation: &'static str, _: usize) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            if operation == "list" {
+                let never = std::future::pending::<()>();
+                let _ = tokio::time::timeout(Duration::from_secs(3), never).await;
+            }
+            Ok(())
+        })
     }
-    eu.shutdown().await;
+}
 
-    node("eu").check_schema().await.unwrap();
-    let error = node("asia").check_schema().await.unwrap_err().to_string();
-    assert!(error.contains("whose home is now `asia`"), "{error}");
+struct LargeStore(MemoryStore);
 
-    // A start may not read that far in time, so the running node reads all keys.
-    let _eu = start(node("asia").accept_schema("Wallet")).await;
+impl LargeStore {
+    async fn new() -> Self {
+        let store = Self(MemoryStore::new());
+        let node = bare(config("eu", &plane())).store(store.0.clone());
+        let node = start(node.grain::<Wallet>()).await;
+        node.grain::<Wallet>(0).add().await.unwrap();
+        node.shutdown().await;
+        store.add_wallets(1..STORED).await;
+        store
+    }
+
+    fn node(&self, kind: GrainKind<Wallet>) -> NodeBuilder {
+        let store = Wrapper::new(Arc::new(self.0.clone()), SlowListing);
+        bare(config("eu", &plane())).store(store).grain_kind(kind)
+    }
+
+    /// Returns `false` if the start is refused because of a changed home.
+    async fn starts(&self, kind: GrainKind<Wallet>) -> bool {
+        match self.node(kind).start().await {
+            Ok(node) => {
+                node.shutdown().await;
+                true
+            }
+            Err(error) => {
+                let error = error.to_string();
+                assert!(error.contains("whose home is now `asia`"), "{error}");
+                false
+            }
+        }
+    }
+
+    /// Copies the first wallet, without a node.
+    async fn add_wallets(&self, keys: impl IntoIterator<Item = u64>) {
+        let wallet = |key: u64| {
+            let key = KeyBytes::of(&key).unwrap();
+            EntityId::new("Wallet", key.as_slice().to_vec())
+        };
+        let state = self.state(&wallet(0)).await;
+        self.overwrite(keys.into_iter().map(wallet).collect(), state)
+            .await;
+    }
+
+    async fn state(&self, entity: &EntityId) -> Bytes {
+        let row = self.0.read(entity).await.unwrap().unwrap();
+        row.snapshot.state.unwrap()
+    }
+
+    async fn overwrite(&self, entities: Vec<EntityId>, state: Bytes) {
+        let rows = self.0.activate(entities.clone(), LogSync::Awaited).await;
+        let mut writes = Vec::new();
+        for (entity, row) in entities.into_iter().zip(rows.unwrap()) {
+            let mut write = Write::new(entity, row.epoch, row.sequence);
+            let state = Some(state.clone());
+            write.snapshot = Some(Snapshot { state, event: 0 });
+            writes.push(write);
+        }
+        self.0.commit(writes).await.unwrap();
+    }
+}
+
+fn split_at(first_in_asia: u64, key: u64) -> &'static str {
+    if key < first_in_asia { "eu" } else { "asia" }
+}
+
+fn with_settings(first_in_asia: u64) -> GrainKind<Wallet> {
+    GrainKind::<Wallet>::default().home_with(first_in_asia, |first, key| split_at(*first, *key))
+}
+
+fn capturing(first_in_asia: u64) -> GrainKind<Wallet> {
+    GrainKind::<Wallet>::default().home(move |key| split_at(first_in_asia, *key))
+}
+
+#[tokio::test(start_paused = true)]
+async fn changed_home_is_refused_however_long_the_keys_take_to_read() {
+    let warnings = Warnings::capture();
+    let store = LargeStore::new().await;
+    assert!(store.starts(with_settings(STORED)).await);
+    let moved = || with_settings(STORED - 1);
+    // A refused start must leave nothing that lets the next one pass.
+    assert!(!store.starts(moved()).await);
+    assert!(!store.starts(moved()).await);
+
+    let unchanged = store.node(with_settings(STORED));
+    unchanged.check_schema().await.unwrap();
+    let error = store.node(moved()).check_schema().await.unwrap_err();
+    assert!(error.to_string().contains("is now `asia`"), "{error}");
+
+    let accepting = start(store.node(moved()).accept_schema("Wallet")).await;
     let is_logged = || warnings.take().contains(r#"homes={"asia"}"#);
     until("the warning", is_logged).await;
+    accepting.shutdown().await;
+    assert!(store.starts(moved()).await);
+    assert!(store.starts(with_settings(STORED)).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_the_function_that_has_started_last_skips_the_keys() {
+    let settings = || with_settings(STORED);
+    let plain = || GrainKind::<Wallet>::default().home(|key| split_at(STORED, *key));
+    let other = GrainKind::<Wallet>::default().home(|key| split_at(LAST_KEY, *key));
+    for (case, earlier, next, skips) in [
+        ("a restart", vec![plain()], plain(), true),
+        (
+            "the same settings",
+            vec![settings(), settings()],
+            settings(),
+            true,
+        ),
+        (
+            "other settings",
+            vec![settings()],
+            with_settings(LAST_KEY),
+            false,
+        ),
+        ("another function", vec![plain()], other, false),
+        (
+            "captured data",
+            vec![capturing(STORED)],
+            capturing(STORED),
+            false,
+        ),
+        ("a rollback", vec![plain(), settings()], plain(), false),
+        (
+            "a release without homes",
+            vec![plain(), GrainKind::default()],
+            plain(),
+            false,
+        ),
+    ] {
+        let store = LargeStore::new().await;
+        for kind in earlier {
+            assert!(store.starts(kind).await, "{case}");
+        }
+        // Only a start that reads all keys finds this one.
+        store.add_wallets([LAST_KEY]).await;
+        assert_eq!(store.starts(next).await, skips, "{case}");
+    }
+}
+
+/// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
+#[tokio::test(start_paused = true)]
+async fn golden_file_with_a_checked_function_loads() {
+    let store = LargeStore::new().await;
+    let record = EntityId::new("akt.schema", "akt.kinds");
+    let path = "compat/program-functions-1.bin";
+    let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
+    if may_write && !std::fs::exists(path).unwrap() {
+        assert!(store.starts(with_settings(STORED)).await);
+        std::fs::write(path, store.state(&record).await).unwrap();
+    }
+    let golden = std::fs::read(path).unwrap();
+    store.overwrite(vec![record], golden.into()).await;
+    // Without the record, this would start.
+    assert!(!store.starts(with_settings(STORED - 1)).await);
 }
 
 #[grain(key = u64, name = "Wallet", durable(drop_fields("balance")))]

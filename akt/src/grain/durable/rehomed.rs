@@ -1,28 +1,36 @@
 //! Finds stored grains whose home is another datacenter, as a changed `home` function leaves them.
 //!
-//! Two functions cannot be compared, so every start applies its function to the stored keys. It is refused for
-//! those that it reads in time. The running node then reads all keys slowly, and can only warn. `check_schema`
-//! reads all keys before a deploy.
+//! Two functions cannot be compared, so a start applies its function to all stored keys, however long that takes.
+//! It records an ID of the function, which covers the executable and the settings of `home_with`. The next start
+//! with that ID reads only one page. Each start replaces the ID, because the grains that are stored under one
+//! function were not checked with an earlier one.
+//!
+//! No start can see the keys that older nodes store later, so a running node also reads all keys slowly, and warns.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader};
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use bytes::Bytes;
+use ring::digest::{Context, SHA256};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::hosts;
 use crate::actor::StoreError;
 use crate::base::join::join_all;
 use crate::base::limits::STORE_TIMEOUT;
-use crate::base::panic;
-use crate::base::time::{self, Instant};
-use crate::cluster::Cluster;
+use crate::base::{is_simulated, panic, time};
+use crate::dispatch::task;
+use crate::grain::GrainsBuilder;
 use crate::grain::client::{Home, Links};
 use crate::grain::service::Service;
-use crate::persistence::data::schema::programs::{Category, Programs};
+use crate::persistence::data::schema::programs::{Category, CheckedHomes, Programs};
 use crate::persistence::data::{Page, StoredKind};
 use crate::persistence::identity;
-use crate::persistence::journal::Journal;
+use crate::persistence::journal::startup;
+use crate::persistence::store::retry_at_start;
 use crate::remote::Remote;
 use crate::system::ActorSystem;
 use crate::wire::KindId;
@@ -30,65 +38,71 @@ use crate::wire::KindId;
 /// Keeps the check from competing with the grains for the store.
 const PAGE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long a start reads keys. It reads one page of each kind even after that.
-const READ_TIME: Duration = Duration::from_secs(1);
-
-/// Fails if a stored grain would start empty in a datacenter that has never used this store.
-/// Returns the datacenters to record for each kind.
-pub(super) async fn check_start(
-    cluster: &Cluster,
-    functions: &BTreeMap<KindId, Home>,
-    kinds: &[StoredKind],
-) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
-    let Some(boundary) = cluster.remote().and_then(Remote::boundary) else {
-        return Ok(BTreeMap::new());
-    };
-    let deadline = time::later(time::now(), READ_TIME);
-    check_keys(
-        cluster.system(),
-        &boundary.local,
-        functions,
-        kinds,
-        Some(deadline),
-    )
-    .await
-}
-
-/// Like [`check_start`], for a node of the datacenter `local`. Without a deadline, it reads all keys.
-pub(super) async fn check_keys(
-    system: &ActorSystem,
-    local: &str,
-    functions: &BTreeMap<KindId, Home>,
-    kinds: &[StoredKind],
-    deadline: Option<Instant>,
-) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
-    let journal = Journal::of(system);
-    let store = &*journal.connect().await?.store;
-
-    let programs = Programs::load(store, Category::Kinds).await?;
-
-    let mut recorded = BTreeMap::new();
-    for kind in kinds {
-        let name = kind.types.name();
-        let mut homes = BTreeSet::new();
-        if let Some(function) = functions.get(&KindId::of(name)) {
-            let foreign_home = |key: &[u8]| {
-                let home = panic::catch(|| function(key)).map_err(panic::discard);
-                home.ok().flatten().filter(|home| home != local)
+impl GrainsBuilder {
+    /// Fails if a stored grain would start empty in a datacenter that has never used this store.
+    /// Returns what to record for each kind.
+    pub(super) async fn check_changed_homes(
+        &self,
+        kinds: &[StoredKind],
+    ) -> Result<BTreeMap<String, CheckedHomes>, StoreError> {
+        let mut checked = BTreeMap::new();
+        let Some(boundary) = self.cluster.remote().and_then(Remote::boundary) else {
+            return Ok(checked);
+        };
+        for kind in kinds {
+            let name = kind.types.name();
+            let registration = self.kinds.iter().find(|it| it.name().text == name);
+            let home_id = registration.and_then(|it| it.home_id);
+            let homes = match self.homes.get(&KindId::of(name)) {
+                Some(function) => check_keys(kind, &boundary.local, function, home_id).await?,
+                None => CheckedHomes::new(&boundary.local),
             };
-            let mut next = Some(Bytes::new());
-            while let Some(from) = next {
-                let page = foreign_homes(system, &foreign_home, kind, &from).await?;
-                homes.extend(page.items);
-                next = page.next;
-                if deadline.is_some_and(|deadline| time::now() >= deadline) {
-                    break;
-                }
+            checked.insert(name.to_owned(), homes);
+        }
+        Ok(checked)
+    }
+
+    /// Like [`Self::check_changed_homes`], for a node of the datacenter `local`, but always reads all keys.
+    pub(super) async fn check_all_homes(
+        &self,
+        local: &str,
+        kinds: &[StoredKind],
+    ) -> Result<(), StoreError> {
+        for kind in kinds {
+            if let Some(function) = self.homes.get(&KindId::of(kind.types.name())) {
+                check_keys(kind, local, function, None).await?;
             }
         }
+        Ok(())
+    }
+}
+
+/// `home_id` identifies the function within this executable. Without it, all keys are read.
+async fn check_keys(
+    kind: &StoredKind,
+    local: &str,
+    function: &Home,
+    home_id: Option<u64>,
+) -> Result<CheckedHomes, StoreError> {
+    let system = &kind.system;
+    let name = kind.types.name();
+    let should_retry = |error: &StoreError| startup::should_retry(system, error);
+    let load = || async { Programs::load(kind.store().await?, Category::Kinds).await };
+    let programs = retry_at_start(should_retry, load).await?;
+    let known = programs.homes(name);
+    let foreign_home = |key: &[u8]| {
+        let home = panic::catch(|| function(key)).map_err(panic::discard);
+        home.ok().flatten().filter(|home| home != local)
+    };
+
+    let mut checked = CheckedHomes::new(local);
+    let mut from = Bytes::new();
+    loop {
+        let read = || foreign_homes(system, &foreign_home, kind, &from);
+        let page = retry_at_start(should_retry, read).await?;
         // Without a record, nothing shows that the function has changed.
-        if let Some(known) = programs.homes(name)
-            && let Some(home) = homes.difference(&known).next()
+        if let Some(known) = &known
+            && let Some(home) = page.items.iter().find(|home| !known.contains(*home))
             && !identity::is_accepted(system, name)
         {
             let problem = format!(
@@ -98,10 +112,49 @@ pub(super) async fn check_keys(
             let exception = "if that datacenter has their data";
             return Err(identity::refusal(name, problem, exception));
         }
-        homes.insert(local.to_owned());
-        recorded.insert(name.to_owned(), homes);
+        checked.foreign.extend(page.items);
+        let Some(next) = page.next else {
+            return Ok(checked);
+        };
+
+        // A kind with a single page does not need the ID, which takes time to compute.
+        if from.is_empty() {
+            checked.function = function_id(home_id).await;
+            if checked.function.is_some() && checked.function == programs.function(name, local) {
+                return Ok(checked);
+            }
+            tracing::info!(kind = name, "checking the home of each stored grain");
+        }
+        from = next;
     }
-    Ok(recorded)
+}
+
+/// Returns an ID that changes with the executable and with `home_id`, or `None` if either is unknown.
+async fn function_id(home_id: Option<u64>) -> Option<u64> {
+    static EXECUTABLE: LazyLock<Option<Vec<u8>>> = LazyLock::new(|| executable_digest().ok());
+
+    let home_id = home_id?;
+    // A simulation must not depend on the build, or on another thread.
+    if is_simulated() {
+        return None;
+    }
+    let digest = task::spawn_blocking(|| EXECUTABLE.clone()).await.ok()??;
+    Some(xxh3_64_with_seed(&digest, home_id))
+}
+
+/// Hashes the contents, because reproducible builds give every executable the same modification time.
+fn executable_digest() -> io::Result<Vec<u8>> {
+    let mut file = BufReader::new(File::open(std::env::current_exe()?)?);
+    let mut digest = Context::new(&SHA256);
+    loop {
+        let chunk = file.fill_buf()?;
+        if chunk.is_empty() {
+            return Ok(digest.finish().as_ref().to_vec());
+        }
+        digest.update(chunk);
+        let length = chunk.len();
+        file.consume(length);
+    }
 }
 
 /// Reads the keys of each kind that has a home, and logs at most one warning for it.

@@ -3,7 +3,7 @@
 //! A mismatch normally fails the start. If the store does not respond in time, the node starts, and
 //! its durable grains wait for the check.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::base::time;
 use crate::grain::GrainsBuilder;
 use crate::grain::kind::Registration;
 use crate::grain::service::Service;
-use crate::persistence::data::schema::programs::Program;
+use crate::persistence::data::schema::programs::{CheckedHomes, Program};
 use crate::persistence::data::schema::{self, Extent};
 use crate::persistence::data::{StoredKind, UnregisteredKind};
 use crate::persistence::identity;
@@ -34,8 +34,8 @@ const START_TIMEOUT: Duration = Duration::from_secs(5);
 /// A system extension.
 #[derive(Default)]
 struct SchemaCheck {
-    /// The datacenters to record as possible homes of each kind.
-    homes: Mutex<BTreeMap<String, BTreeSet<String>>>,
+    /// What to record about the homes of each kind.
+    homes: Mutex<BTreeMap<String, CheckedHomes>>,
     /// The kinds that the program registers, but that only nodes with another role host.
     of_other_roles: Mutex<Vec<&'static str>>,
     has_passed: AtomicBool,
@@ -157,9 +157,11 @@ impl GrainsBuilder {
         if kinds.is_empty() {
             return Ok(());
         }
+        // This has no time limit, because a running node would send calls to the new homes at once.
+        let homes = Box::pin(self.check_changed_homes(&kinds)).await?;
+        *SchemaCheck::of(system).homes.lock() = homes;
+
         let attempt = Box::pin(async {
-            let homes = super::rehomed::check_start(&self.cluster, &self.homes, &kinds).await?;
-            *SchemaCheck::of(system).homes.lock() = homes;
             check_once(system, &kinds).await?;
             // After a failure, `record` tries again.
             drop(record_once(system, &kinds).await);
@@ -184,7 +186,7 @@ impl GrainsBuilder {
         let check = SchemaCheck::of(system);
         check.run(system, &kinds, Extent::Everything).await?;
         if let Some(local) = datacenter {
-            super::rehomed::check_keys(system, local, &self.homes, &kinds, None).await?;
+            Box::pin(self.check_all_homes(local, &kinds)).await?;
         }
         let journal = Journal::of(system);
         let store = &*journal.connect().await?.store;

@@ -21,7 +21,7 @@ use crate::persistence::records::format;
 use crate::persistence::store::Write;
 use crate::wire::Arguments;
 
-static FIELDS: Arguments = Arguments::new(&["groups", "retired", "homes"]);
+static FIELDS: Arguments = Arguments::new(&["groups", "retired", "homes", "functions"]);
 
 /// Each category has its own record.
 #[derive(Clone, Copy)]
@@ -47,8 +47,29 @@ pub(crate) struct Program {
     pub(crate) names: BTreeSet<String>,
     /// The node may register more names later, so it retires none.
     pub(crate) is_partial: bool,
-    /// The datacenters to add to [`Programs::homes`].
-    pub(crate) homes: BTreeMap<String, BTreeSet<String>>,
+    /// Has an entry for each kind, if the node is in a datacenter.
+    pub(crate) homes: BTreeMap<String, CheckedHomes>,
+}
+
+/// What a starting node has found out about the homes of one kind's stored grains.
+#[derive(Clone)]
+pub(crate) struct CheckedHomes {
+    /// The node's datacenter.
+    local: String,
+    /// The other datacenters to add to [`Programs::homes`].
+    pub(crate) foreign: BTreeSet<String>,
+    /// Replaces [`Programs::function`].
+    pub(crate) function: Option<u64>,
+}
+
+impl CheckedHomes {
+    pub(crate) fn new(local: &str) -> Self {
+        Self {
+            local: local.to_owned(),
+            foreign: BTreeSet::new(),
+            function: None,
+        }
+    }
 }
 
 /// When a program has stopped registering a name.
@@ -69,6 +90,8 @@ pub(crate) struct Programs {
     retired: Vec<(String, String)>,
     /// For each kind, the datacenters that use this store, or that were accepted as the home of its grains.
     homes: BTreeMap<String, BTreeSet<String>>,
+    /// A kind, a datacenter and the ID of the `home` function with which that has last started, in order.
+    functions: Vec<(String, String, u64)>,
 }
 
 impl Programs {
@@ -79,11 +102,12 @@ impl Programs {
 
     fn decode(stored: Option<Bytes>) -> Self {
         let fields = stored.and_then(|stored| format::decode_fields(&stored, &FIELDS).ok());
-        let (groups, retired, homes) = fields.unwrap_or_default();
+        let (groups, retired, homes, functions): (_, _, _, Option<_>) = fields.unwrap_or_default();
         Self {
             groups,
             retired,
             homes,
+            functions: functions.unwrap_or_default(),
         }
     }
 
@@ -140,6 +164,13 @@ impl Programs {
         is_recorded.then(|| self.homes.get(kind).cloned().unwrap_or_default())
     }
 
+    /// Returns the ID of the `home` function with which `datacenter` has last started, if that has checked all keys.
+    pub(crate) fn function(&self, kind: &str, datacenter: &str) -> Option<u64> {
+        let mut functions = self.functions.iter();
+        let found = functions.find(|(name, local, _)| name == kind && local == datacenter);
+        found.map(|(_, _, id)| *id)
+    }
+
     fn with(mut self, program: &Program) -> Self {
         let mut names = program.names.clone();
         let overlapping = self.groups.extract_if(.., |(system_name, group)| {
@@ -159,10 +190,17 @@ impl Programs {
         self.groups.push((program.name.clone(), names));
         self.groups.sort();
 
-        for (kind, homes) in &program.homes {
+        for (kind, checked) in &program.homes {
             let known = self.homes.entry(kind.clone()).or_default();
-            known.extend(homes.iter().cloned());
+            known.insert(checked.local.clone());
+            known.extend(checked.foreign.iter().cloned());
+
+            self.functions
+                .retain(|(name, local, _)| name != kind || *local != checked.local);
+            let entry = |id| (kind.clone(), checked.local.clone(), id);
+            self.functions.extend(checked.function.map(entry));
         }
+        self.functions.sort();
         self
     }
 }
@@ -180,7 +218,8 @@ impl Program {
         }
         let write = begin_write(store, category.key(), |stored| {
             let programs = Programs::decode(stored).with(self);
-            let fields = (programs.groups, programs.retired, programs.homes);
+            let functions = Some(programs.functions);
+            let fields = (programs.groups, programs.retired, programs.homes, functions);
             format::encode_record(&fields, Some(&FIELDS))
         });
         write.await.map(Some)
