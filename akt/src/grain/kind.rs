@@ -15,14 +15,13 @@ use crate::grain::client::Home;
 use crate::grain::directory::entry::Entry;
 use crate::grain::directory::keep_alive::KeptKeys;
 use crate::grain::directory::vtable::KindVTable;
+use crate::grain::migration::{MigratedField, Migration};
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
 use crate::remote::Remote;
 use crate::schema::{AddToLock, Contracts};
 use crate::supervision::{Directive, ErasedFailure, Failure, Restart};
 use crate::system::ActorSystem;
-use crate::wire::{
-    AlignedBuffer, CodecError, EncodeError, KeyBytes, KeyError, KeyField, ReadBack, Wire, WireType,
-};
+use crate::wire::{CodecError, KeyBytes, KeyError, KeyField, Wire, WireType};
 
 /// Creates a grain from its key.
 type Factory = dyn Fn(&dyn Any) -> Box<dyn Any> + Send + Sync;
@@ -34,8 +33,6 @@ type Spawn = fn(
     &SpawnOptions,
 ) -> Result<AnyRef, SpawnError>;
 type Decider = dyn Fn(&ErasedFailure) -> Directive + Send + Sync;
-type Save = dyn Fn(&mut dyn Any, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
-type Restore = dyn Fn(&mut dyn Any, &[u8]) -> Result<(), CodecError> + Send + Sync;
 
 /// Describes how a node creates grains of one kind, and what they carry along when they move.
 ///
@@ -106,57 +103,6 @@ type StoredTypes = fn(&Arc<Registration>) -> Option<Arc<dyn crate::persistence::
 
 #[cfg(feature = "persistence")]
 type DeletionRecords = fn(&[u8]) -> Vec<crate::persistence::store::Record>;
-
-/// The fields that a grain carries along. Each is sent after its length, in the order of registration.
-#[derive(Default)]
-pub(super) struct Migration(Vec<MigratedField>);
-
-struct MigratedField {
-    ty: WireType,
-    save: Box<Save>,
-    restore: Box<Restore>,
-}
-
-impl Migration {
-    pub(super) fn types(&self) -> impl Iterator<Item = WireType> {
-        self.0.iter().map(|field| field.ty)
-    }
-
-    pub(super) fn save(
-        &self,
-        grain: &mut dyn Any,
-        out: &mut AlignedBuffer,
-    ) -> Result<(), EncodeError> {
-        for field in &self.0 {
-            let mut value = AlignedBuffer::new();
-            // The grain leaves anyway, so refusing one field would only lose the others too.
-            value.read_back = ReadBack::Unchecked;
-            (field.save)(grain, &mut value)?;
-            let length = u32::try_from(value.len()).unwrap_or(u32::MAX);
-            out.extend_from_slice(&length.to_le_bytes());
-            out.extend_from_slice(value.as_slice());
-        }
-        Ok(())
-    }
-
-    /// Restores every field that it can, and returns the first error. Another release may have sent
-    /// more or fewer fields.
-    pub(super) fn restore(&self, grain: &mut dyn Any, mut state: &[u8]) -> Result<(), CodecError> {
-        let mut result = Ok(());
-        for field in &self.0 {
-            let Some((length, rest)) = state.split_first_chunk() else {
-                break;
-            };
-            let length = usize::try_from(u32::from_le_bytes(*length))?;
-            let (value, rest) = rest
-                .split_at_checked(length)
-                .ok_or("the state is truncated")?;
-            state = rest;
-            result = result.and((field.restore)(grain, value));
-        }
-        result
-    }
-}
 
 /// The system's defaults that a kind overrides for its activations.
 #[derive(Default)]
@@ -260,7 +206,11 @@ fn spawn<G: Grain>(
 }
 
 fn restart_factory<G: Grain>(kind: Arc<Registration>, entry: Arc<Entry>) -> AnyFactory {
-    let factory = move || unbox((kind.factory)(entry.key.value()));
+    let factory = move || {
+        // The unknown fields belong to the state that the restart discards.
+        entry.set_carried(None);
+        unbox((kind.factory)(entry.key.value()))
+    };
     Box::new(crate::actor::Factory::<G>(Box::new(factory)))
 }
 
@@ -500,7 +450,7 @@ impl<G: Grain> GrainKind<G> {
     /// So the function must not read a static or the environment. Pass such settings to [`home_with`](Self::home_with).
     #[cfg(feature = "datacenter")]
     pub fn home<S: Into<String>>(
-        mut self,
+        self,
         home: impl Fn(&G::Key) -> S + Send + Sync + 'static,
     ) -> Self {
         self.home_with((), move |(), key| home(key))
@@ -535,7 +485,8 @@ impl<G: Grain> GrainKind<G> {
     /// restored on the new owner between the factory and the start hook. It can evolve like a
     /// message. A part with a codec keeps only the fields that the codec writes.
     ///
-    /// Call this once for each field. Releases match the fields by their order, so add a new one last.
+    /// Call this once for each field. Releases match the fields by their order, so add a new one last. A grain
+    /// keeps the fields of a later release, at any depth, and takes them along in its next handoff.
     ///
     /// A node fails to start if its types cannot read every value of a running host's types, unless its types have
     /// run in the cluster before. That check sees neither the inside of a codec, nor the `from` type of a new version.
@@ -544,8 +495,9 @@ impl<G: Grain> GrainKind<G> {
     /// and the grain starts from its factory. Passivation, failures and crashes do not keep it.
     pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {
         let migration = self.erased.migration.get_or_insert_default();
-        migration.0.push(MigratedField {
+        migration.fields.push(MigratedField {
             ty: WireType::of::<S>(),
+            read: S::check_named,
             save: Box::new(move |grain, out| state(typed(grain)).encode_named(None, out)),
             restore: Box::new(move |grain, bytes| restore(typed(grain), state, bytes)),
         });

@@ -32,6 +32,7 @@ impl GrainsBuilder {
                     similar: Vec::new(),
                     fields: migration.types().map(TypeShape::of).collect(),
                     earlier: Vec::new(),
+                    has_removed_field: false,
                 };
                 own.push((kind.name().text, types));
             }
@@ -55,6 +56,14 @@ impl GrainsBuilder {
                     types.earlier.push(fields.clone());
                 }
             }
+
+            types.has_removed_field = hosts.iter().any(|(_, host)| {
+                if has_run {
+                    host.fields == types.fields && host.has_removed_field
+                } else {
+                    host.fields.len() > types.fields.len()
+                }
+            });
 
             if !has_run && !self.accepted.contains(name) {
                 for (node, host) in hosts {
@@ -108,6 +117,11 @@ impl GrainsBuilder {
 
 /// Says why a node with the fields `own` would lose or misread one of the fields `sent`.
 fn problem_reading(own: &[TypeShape], sent: &[TypeShape]) -> Option<String> {
+    if is_reordered(own, sent) {
+        let problem = "it migrates its fields in another order; keep the order of the calls of `migrate`, and add a new one last";
+        return Some(problem.to_owned());
+    }
+
     let mut pairs = own.iter().zip(sent);
     if let Some(problem) = pairs.find_map(|(own, sent)| own.problem_reading(sent)) {
         return Some(problem);
@@ -122,6 +136,12 @@ fn problem_reading(own: &[TypeShape], sent: &[TypeShape]) -> Option<String> {
          keep each call of `migrate`"
             .to_owned()
     })
+}
+
+/// Returns `true` if `own` has all types of `sent`, but in other positions. Those types may well read each other's values.
+fn is_reordered(own: &[TypeShape], sent: &[TypeShape]) -> bool {
+    let count = |fields: &[TypeShape], ty: &TypeShape| fields.iter().filter(|it| *it == ty).count();
+    !own.starts_with(sent) && sent.iter().all(|ty| count(own, ty) >= count(sent, ty))
 }
 
 /// Unrelated kinds often migrate the same standard type, so only a shared message is evidence.

@@ -53,6 +53,7 @@ mod kind;
 pub mod live;
 mod measures;
 mod migrated_types;
+mod migration;
 pub(crate) mod named;
 mod proto;
 mod routing;

@@ -100,7 +100,7 @@ pub(super) fn by_key(members: &[Member]) -> HashMap<&[u8], &Document> {
 }
 
 /// Returns the paths of the fields that only `stored` has.
-#[cfg(feature = "persistence")]
+#[cfg(any(feature = "cluster", feature = "persistence"))]
 pub(super) fn extra_paths(stored: &Document, known: &Document) -> BTreeSet<Path> {
     extra_paths_where(stored, known, &|_| true)
 }

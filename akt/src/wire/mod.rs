@@ -84,6 +84,8 @@ pub(crate) use key_shape::KeyLabel;
 pub(crate) use key_shape::key_conflict;
 #[cfg(feature = "persistence")]
 pub(crate) use named::FieldUsage;
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+pub(crate) use named::UnknownFields;
 #[cfg(feature = "saga")]
 pub(crate) use named::Unmarked;
 pub(crate) use named::differences;
@@ -97,8 +99,7 @@ pub(crate) use named::json;
 pub(crate) use named::with_marks_of;
 #[cfg(feature = "persistence")]
 pub(crate) use named::{
-    Departed, Dropped, UnknownFields, equal_but_for_marks, read_metadata, read_noting_missing,
-    write_with_metadata,
+    Departed, Dropped, equal_but_for_marks, read_metadata, read_noting_missing, write_with_metadata,
 };
 pub(crate) use named::{Marking, SetArguments};
 pub(crate) use redaction::may_show_redacted;

@@ -21,6 +21,8 @@ pub(crate) struct ShapePart {
     form: Form,
     name: String,
     version: u32,
+    /// The name of the codec that writes the type, or else empty.
+    codec: String,
     /// The contents of a container.
     contents: Vec<usize>,
     /// A struct has one, without a name.
@@ -118,6 +120,7 @@ impl TypeShape {
             form,
             name,
             version: outline.version.unwrap_or(1),
+            codec: outline.codec.clone(),
             dropped: outline.dropped.iter().map(|it| (*it).to_owned()).collect(),
             ..ShapePart::default()
         };
@@ -210,6 +213,9 @@ fn compare(
             "`{name}` cannot hold every value of `{sent}`; keep the type"
         ));
     }
+    if has_other_codec(own, sent) {
+        return Err(format!("the codec of `{name}` has changed; keep the codec"));
+    }
     match (own.form, sent.form) {
         (Form::Optional, Form::Optional) | (Form::List, Form::List) | (Form::Map, Form::Map) => {
             pending.extend(contents().zip(sent_contents()));
@@ -237,6 +243,19 @@ fn compare(
         _ => return compare_variants(own, sent, pending),
     }
     Ok(())
+}
+
+/// Returns `true` if a message has gained, lost or changed its codec, and has no new version that converts it.
+fn has_other_codec(own: &ShapePart, sent: &ShapePart) -> bool {
+    let is_plain = |part: &ShapePart| matches!(part.form, Form::Struct | Form::Enum);
+    let is_changed = match (own.codec.is_empty(), sent.codec.is_empty()) {
+        (true, true) => false,
+        (true, false) => is_plain(own),
+        (false, true) => is_plain(sent),
+        // Two types of times or of references may read each other's text.
+        (false, false) => own.name == sent.name && own.codec != sent.codec,
+    };
+    is_changed && own.version <= sent.version
 }
 
 /// Returns `true` if `own` reads only some values of `sent`, whatever their contents are.

@@ -212,6 +212,39 @@ release!(converted, total,
     }
 );
 
+release!(
+    peaked,
+    peak,
+    #[message]
+    #[derive(Default)]
+    struct Window {
+        sum: u64,
+        marks: Vec<Mark>,
+        #[default]
+        peak: u64,
+    }
+);
+release!(
+    coded,
+    sum,
+    #[message(codec = json)]
+    #[derive(Default, serde::Serialize, serde::Deserialize)]
+    struct Window {
+        sum: u64,
+    }
+);
+release!(
+    coded_and_peaked,
+    peak,
+    #[message(codec = json)]
+    #[derive(Default, serde::Serialize, serde::Deserialize)]
+    struct Window {
+        sum: u64,
+        #[serde(default)]
+        peak: u64,
+    }
+);
+
 release!(renamed_kind as "Gauge", sum,
     #[message] #[derive(Default)] struct Window { sum: u64, marks: Vec<Mark> }
 );
@@ -263,6 +296,7 @@ async fn change_that_loses_state_is_refused() {
         (removed_variant::RELEASE, "lacks the variant `Group`"),
         (narrow::RELEASE, "`u8` cannot hold every value of `u64`"),
         (signed::RELEASE, "`i32` cannot hold every value of `u32`"),
+        (coded::RELEASE, "keep the codec"),
         (renamed_kind::RELEASE, r#"keep the name "Meter""#),
         (moved_kind::RELEASE, r#"keep the name "Meter""#),
     ]
@@ -338,6 +372,36 @@ async fn rollback_keeps_the_values_that_fit_and_reports_the_others() {
     rolled_back.shutdown().await;
 }
 
+/// Starts `new` beside `old`, and then shuts `old` down.
+async fn replace(old: Node, new: NodeBuilder) -> Node {
+    let new = new.seeds([old.cluster().local_node().addr]);
+    let new = new.start().await.unwrap();
+    old.shutdown().await;
+    new
+}
+
+#[tokio::test]
+async fn rollback_keeps_a_field_that_it_does_not_know() {
+    // The older release adds to the sum, and the newer one to the peak.
+    for (older, newer) in [
+        (first::RELEASE, peaked::RELEASE),
+        (coded::RELEASE, coded_and_peaked::RELEASE),
+    ] {
+        let mut node = (older.host)(member("first", &[])).start().await.unwrap();
+        assert_eq!((older.add)(&node, 1, 5).await, 5);
+        for (name, release, expected) in [
+            ("deployed", newer, 1),
+            ("rolled-back", older, 6),
+            ("restarted", older, 7),
+            ("redeployed", newer, 2),
+        ] {
+            node = replace(node, (release.host)(member(name, &[]))).await;
+            assert_eq!((release.add)(&node, 1, 1).await, expected, "{name}");
+        }
+        node.shutdown().await;
+    }
+}
+
 #[grain(key = u64, name = "Range")]
 #[derive(Default)]
 struct Range {
@@ -347,10 +411,33 @@ struct Range {
 }
 
 #[handlers]
-impl Range {}
+impl Range {
+    #[handler]
+    pub fn raise(&mut self) -> u64 {
+        self.high += 1;
+        self.high
+    }
+}
 
 #[tokio::test]
-async fn removed_field_is_refused_if_another_may_take_its_value() {
+async fn last_migrated_field_outlasts_a_rollback_but_not_its_removal() {
+    let low = || GrainKind::<Range>::default().migrate(|range| &mut range.low);
+    let bounds = || low().migrate(|range| &mut range.high);
+    let host = |name: &str, kind: GrainKind<Range>| member(name, &[]).grain_kind(kind);
+    for (first, expected) in [(low(), 2), (bounds(), 1)] {
+        let mut node = host("first", first).start().await.unwrap();
+        node = replace(node, host("with", bounds())).await;
+        assert_eq!(node.grain::<Range>(1).raise().await, Ok(1));
+        // Both fields have one type, so the start cannot tell which one was removed.
+        node = replace(node, host("without", low()).accept_schema("Range")).await;
+        node = replace(node, host("again", bounds())).await;
+        assert_eq!(node.grain::<Range>(1).raise().await, Ok(expected));
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test]
+async fn removed_or_moved_field_is_refused_if_another_may_take_its_value() {
     let low = || GrainKind::<Range>::default().migrate(|range| &mut range.low);
     let bounds = || low().migrate(|range| &mut range.high);
     let all = bounds().migrate(|range| &mut range.unit);
@@ -360,6 +447,10 @@ async fn removed_field_is_refused_if_another_may_take_its_value() {
     let high = GrainKind::<Range>::default().migrate(|range| &mut range.high);
     let error = joining("high").grain_kind(high).start().await.unwrap_err();
     assert!(error.to_string().contains("fewer fields"), "{error}");
+    let unit = low().migrate(|range| &mut range.unit);
+    let moved = joining("moved").grain_kind(unit.migrate(|range| &mut range.high));
+    let error = moved.start().await.unwrap_err();
+    assert!(error.to_string().contains("another order"), "{error}");
     let without_unit = joining("bounds").grain_kind(bounds());
     without_unit.start().await.unwrap().shutdown().await;
     old.shutdown().await;

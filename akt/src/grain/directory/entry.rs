@@ -27,6 +27,7 @@ use crate::grain::directory::host::Host;
 use crate::grain::directory::slot::Slot;
 use crate::grain::directory::vtable::BoxedKey;
 use crate::grain::handoff::{Fence, ViewEpoch};
+use crate::grain::migration::Carried;
 use crate::grain::proto::Layout;
 use crate::grain::routing::route::Route;
 use crate::remote::NodeId;
@@ -49,6 +50,14 @@ struct WaitingState {
     state: MigratingState,
     /// The fence's generation when the state arrived. A later one makes it obsolete.
     generation: u32,
+}
+
+/// What only a grain that moves, or has moved, needs.
+#[derive(Default)]
+struct MoveData {
+    waiting: Option<WaitingState>,
+    /// What the current activation has received with its migrated fields.
+    carried: Option<Box<Carried>>,
 }
 
 pub(in crate::grain) struct Entry {
@@ -81,7 +90,7 @@ pub(in crate::grain) struct Entry {
     pub(in crate::grain) last_use: LastUse,
     pub(in crate::grain) admission: EntryAdmission,
     /// Allocated on first use, to keep idle entries small.
-    state: OnceBox<Mutex<Option<WaitingState>>>,
+    state: OnceBox<Mutex<MoveData>>,
 }
 
 impl Entry {
@@ -114,11 +123,22 @@ impl Entry {
     /// Changes the state that waits for the next activation, which is empty if there is none.
     pub(in crate::grain) fn change_state(&self, change: impl FnOnce(&mut MigratingState)) {
         let generation = self.fence.generation();
-        let mut waiting = self.state.get_or_init(Box::default).lock();
-        let current = waiting.take().filter(|it| it.generation == generation);
+        let mut data = self.state.get_or_init(Box::default).lock();
+        let current = data.waiting.take().filter(|it| it.generation == generation);
         let mut state = current.map(|it| it.state).unwrap_or_default();
         change(&mut state);
-        *waiting = Some(WaitingState { state, generation });
+        data.waiting = Some(WaitingState { state, generation });
+    }
+
+    pub(in crate::grain) fn set_carried(&self, carried: Option<Carried>) {
+        if carried.is_some() || self.state.get().is_some() {
+            self.state.get_or_init(Box::default).lock().carried = carried.map(Box::new);
+        }
+    }
+
+    pub(in crate::grain) fn take_carried(&self) -> Carried {
+        let carried = self.state.get().and_then(|data| data.lock().carried.take());
+        carried.map(|carried| *carried).unwrap_or_default()
     }
 
     pub(in crate::grain) fn bytes(&self) -> KeyBytes {
@@ -418,15 +438,16 @@ impl Entry {
 
     /// Returns the state that waits for the next activation.
     pub(in crate::grain) fn state(&self) -> Option<MigratingState> {
-        let waiting = self.state.get()?.lock();
-        let current = waiting
+        let data = self.state.get()?.lock();
+        let current = data
+            .waiting
             .as_ref()
             .filter(|it| it.generation == self.fence.generation());
         current.map(|it| it.state.clone())
     }
 
     pub(in crate::grain) fn take_state(&self) -> Option<MigratingState> {
-        let waiting = self.state.get()?.lock().take()?;
+        let waiting = self.state.get()?.lock().waiting.take()?;
         (waiting.generation == self.fence.generation()).then_some(waiting.state)
     }
 

@@ -38,6 +38,7 @@ use crate::grain::directory::vtable::{BoxedKey, KindVTable};
 use crate::grain::handoff::{ViewEpoch, resolve};
 use crate::grain::kind::Registration;
 use crate::grain::live::Registry;
+use crate::grain::migration::Carried;
 use crate::grain::routing::router::Router;
 use crate::grain::subscription::Subscriptions;
 use crate::remote::hash_of;
@@ -305,19 +306,36 @@ impl Host {
         }
         let created = catch(|| {
             let mut grain = (kind.factory)(entry.key.value());
-            if let Some(fields) = entry.take_fields()
-                && let Some(migration) = &kind.migration
-                && let Some(remote) = self.router.remote()
-                && let Err(error) = remote.within(|| migration.restore(&mut *grain, &fields))
-            {
-                migration_failed(entry, &error);
-            }
+            entry.set_carried(self.restore_fields(kind, entry, &mut *grain));
             grain
         });
         created.map_err(|payload| {
             let failure: Failure = Failure::from_panic(payload);
             SendFault::GrainNotStarted(failure.to_string().into())
         })
+    }
+
+    /// Sets the migrated fields that have arrived. Returns what the activation must carry to its next handoff.
+    fn restore_fields(
+        &self,
+        kind: &Registration,
+        entry: &Entry,
+        grain: &mut dyn Any,
+    ) -> Option<Carried> {
+        let fields = entry.take_fields()?;
+        let migration = kind.migration.as_ref()?;
+        let remote = self.router.remote()?;
+        let mut carried = Carried::default();
+        if let Err(error) = remote.within(|| migration.restore(grain, &fields, &mut carried)) {
+            migration_failed(entry, &error);
+        }
+
+        // The value of a removed field must not reach a later field in the same position.
+        let mut kinds = self.router.coordinator.hosting.migrated.iter();
+        if kinds.any(|it| it.name == self.name.text && it.has_removed_field) {
+            carried.surplus = Vec::new();
+        }
+        (!carried.is_empty()).then_some(carried)
     }
 
     /// Gives the activation its next batch of waiting messages.

@@ -108,6 +108,8 @@ pub(in crate::grain) struct MigratedKind {
     pub(in crate::grain) fields: Vec<TypeShape>,
     /// The fields in the other releases that had run in the cluster when the node started, newest first.
     pub(in crate::grain) earlier: Vec<Vec<TypeShape>>,
+    /// The release that this one has replaced migrated more fields.
+    pub(in crate::grain) has_removed_field: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]

@@ -199,7 +199,7 @@ impl Audit {
     }
 
     /// Records a value if its codec, which now encodes it as `known`, has ignored a part of it.
-    #[cfg(feature = "persistence")]
+    #[cfg(any(feature = "cluster", feature = "persistence"))]
     pub(super) fn codec_read(
         &self,
         start: Mark,

@@ -41,7 +41,7 @@ mod reader;
 mod set_arguments;
 #[cfg(test)]
 mod tests;
-#[cfg(feature = "persistence")]
+#[cfg(any(feature = "cluster", feature = "persistence"))]
 mod unknown;
 mod value;
 mod writer;
@@ -63,8 +63,10 @@ pub use part::{Part, Storable, part_by, part_of, stored_part_of};
 pub(crate) use reader::room;
 pub use reader::{NamedError, NamedParts, NamedReader};
 pub(crate) use set_arguments::{ArgumentWriter, SetArguments};
+#[cfg(any(feature = "cluster", feature = "persistence"))]
+pub(crate) use unknown::UnknownFields;
 #[cfg(feature = "persistence")]
-pub(crate) use unknown::{Departed, Dropped, UnknownFields, read_noting_missing};
+pub(crate) use unknown::{Departed, Dropped, read_noting_missing};
 #[cfg(feature = "persistence")]
 pub(crate) use value::is_well_formed;
 #[cfg(feature = "persistence")]

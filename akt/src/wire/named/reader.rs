@@ -218,7 +218,7 @@ impl<'a> NamedReader<'a> {
         Self::read_audited(bytes, None, read)
     }
 
-    #[cfg(feature = "persistence")]
+    #[cfg(any(feature = "cluster", feature = "persistence"))]
     pub(super) fn read_audited(
         bytes: &[u8],
         audit: Option<&Audit>,
@@ -247,9 +247,12 @@ impl<'a> NamedReader<'a> {
 
     /// Applies `drop_fields` to the next value, which an earlier version of the type has already read.
     #[doc(hidden)]
-    #[cfg_attr(not(feature = "persistence"), allow(unused_variables))]
+    #[cfg_attr(
+        not(any(feature = "cluster", feature = "persistence")),
+        allow(unused_variables)
+    )]
     pub fn note_dropped(&self, names: &[&str]) {
-        #[cfg(feature = "persistence")]
+        #[cfg(any(feature = "cluster", feature = "persistence"))]
         if let Some(record) = super::inspect::composite(self.rest) {
             for field in record.fields {
                 if names.iter().any(|name| meet(field.names, name)) {
@@ -292,7 +295,10 @@ impl<'a> NamedReader<'a> {
     }
 
     /// Reads the output of a codec. `encode` is used only for a stored state, to find what the codec has ignored.
-    #[cfg_attr(not(feature = "persistence"), allow(unused_variables))]
+    #[cfg_attr(
+        not(any(feature = "cluster", feature = "persistence")),
+        allow(unused_variables)
+    )]
     pub(in crate::wire) fn coded<T>(
         &mut self,
         decode: fn(&[u8]) -> Result<T, CodecError>,
@@ -302,7 +308,7 @@ impl<'a> NamedReader<'a> {
         let start = self.mark();
         let stored = self.bytes()?;
         let value = decode(&stored).map_err(NamedError::of_codec)?;
-        #[cfg(feature = "persistence")]
+        #[cfg(any(feature = "cluster", feature = "persistence"))]
         if let Some((audit, start)) = start
             && let Some(known) = encode(&value)
         {

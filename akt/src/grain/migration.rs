@@ -1,0 +1,135 @@
+//! Encodes and restores the [migrated](super::GrainKind::migrate) fields of a grain that moves.
+//!
+//! Each field is sent after its length, in the order of registration. Another release may have sent more or fewer
+//! fields, or values with fields that this one does not know. An activation carries those to its next handoff, so
+//! that they outlast a rollback.
+
+use std::any::Any;
+use std::fmt::Display;
+
+use crate::wire::differences::SkippedSetField;
+use crate::wire::{
+    AlignedBuffer, CodecError, EncodeError, Marking, NamedError, NamedReader, ReadBack,
+    UnknownFields, WireType,
+};
+
+type Save = dyn Fn(&mut dyn Any, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
+type Restore = dyn Fn(&mut dyn Any, &[u8]) -> Result<(), CodecError> + Send + Sync;
+
+/// The fields that a grain takes along.
+#[derive(Default)]
+pub(super) struct Migration {
+    pub(super) fields: Vec<MigratedField>,
+}
+
+pub(super) struct MigratedField {
+    pub(super) ty: WireType,
+    /// Decodes a value, and drops it.
+    pub(super) read: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
+    pub(super) save: Box<Save>,
+    pub(super) restore: Box<Restore>,
+}
+
+/// What an activation has received, but has no place for.
+#[derive(Default)]
+pub(super) struct Carried {
+    /// The unknown fields within each migrated field that has some, after that field's position.
+    unknown: Vec<(usize, Box<UnknownFields>)>,
+    /// The migrated fields after the last one of this release, as they were sent.
+    pub(super) surplus: Vec<u8>,
+}
+
+impl Carried {
+    pub(super) fn is_empty(&self) -> bool {
+        self.unknown.is_empty() && self.surplus.is_empty()
+    }
+}
+
+impl MigratedField {
+    fn encode(&self, grain: &mut dyn Any) -> Result<AlignedBuffer, EncodeError> {
+        let mut value = AlignedBuffer::new();
+        value.marking = Some(Marking::Optional);
+        // The grain leaves anyway, so refusing one field would only lose the others too.
+        value.read_back = ReadBack::Unchecked;
+        (self.save)(grain, &mut value)?;
+        Ok(value)
+    }
+
+    /// Sets the field to `value`, and returns the unknown fields in it if one of them is set.
+    fn load(
+        &self,
+        grain: &mut dyn Any,
+        value: &[u8],
+    ) -> Result<Option<Box<UnknownFields>>, CodecError> {
+        let search = SkippedSetField::search_with_codecs(self.ty);
+        (self.restore)(grain, value)?;
+        if search.finish().is_none() {
+            return Ok(None);
+        }
+
+        let mut unknown = UnknownFields::read(value, &mut |input| (self.read)(input))?;
+        if let Some(unknown) = &mut unknown {
+            unknown.locate(self.encode(grain)?.as_slice());
+        }
+        Ok(unknown)
+    }
+}
+
+impl Migration {
+    pub(super) fn types(&self) -> impl Iterator<Item = WireType> {
+        self.fields.iter().map(|field| field.ty)
+    }
+
+    /// If it is not clear where an unknown field belongs, its value is sent without it, and `report` is called.
+    pub(super) fn save(
+        &self,
+        grain: &mut dyn Any,
+        mut carried: Carried,
+        out: &mut AlignedBuffer,
+        report: &dyn Fn(&dyn Display),
+    ) -> Result<(), EncodeError> {
+        for (position, field) in self.fields.iter().enumerate() {
+            let known = field.encode(grain)?;
+            let mut value = known.as_slice();
+            let mut merged = Vec::new();
+            if let Some((_, unknown)) = carried.unknown.iter_mut().find(|it| it.0 == position) {
+                match unknown.write(value, &mut merged) {
+                    Ok(_) => value = &merged,
+                    Err(lost) => report(&lost),
+                }
+            }
+
+            let length = u32::try_from(value.len()).unwrap_or(u32::MAX);
+            out.extend_from_slice(&length.to_le_bytes());
+            out.extend_from_slice(value);
+        }
+        out.extend_from_slice(&carried.surplus);
+        Ok(())
+    }
+
+    /// Restores every field that it can, and returns the first error.
+    pub(super) fn restore(
+        &self,
+        grain: &mut dyn Any,
+        mut state: &[u8],
+        carried: &mut Carried,
+    ) -> Result<(), CodecError> {
+        let mut result = Ok(());
+        for (position, field) in self.fields.iter().enumerate() {
+            let Some((length, rest)) = state.split_first_chunk() else {
+                return result;
+            };
+            let length = usize::try_from(u32::from_le_bytes(*length))?;
+            let (value, rest) = rest
+                .split_at_checked(length)
+                .ok_or("the state is truncated")?;
+            state = rest;
+            match field.load(grain, value) {
+                Ok(unknown) => carried.unknown.extend(unknown.map(|it| (position, it))),
+                Err(error) => result = result.and(Err(error)),
+            }
+        }
+        carried.surplus = state.to_vec();
+        result
+    }
+}
