@@ -486,17 +486,20 @@ impl<G: Grain> GrainKind<G> {
     /// message. A part with a codec keeps only the fields that the codec writes.
     ///
     /// Call this once for each field. Releases match the fields by their order, so add a new one last. A grain
-    /// keeps the fields of a later release, at any depth, and takes them along in its next handoff.
+    /// keeps the fields of a later release, at any depth, and takes them along in its next handoff. If its release
+    /// lacks a whole call of `migrate`, only the executable that has set that field's value restores it.
     ///
     /// A node fails to start if its types cannot read every value of a running host's types, unless its types have
     /// run in the cluster before. That check sees neither the inside of a codec, nor the `from` type of a new version.
     ///
     /// If the state exceeds the message size limit or cannot be deserialized, an error is logged
     /// and the grain starts from its factory. Passivation, failures and crashes do not keep it.
+    #[track_caller]
     pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {
         let migration = self.erased.migration.get_or_insert_default();
         migration.fields.push(MigratedField {
             ty: WireType::of::<S>(),
+            location: std::panic::Location::caller(),
             read: S::check_named,
             save: Box::new(move |grain, out| state(typed(grain)).encode_named(None, out)),
             restore: Box::new(move |grain, bytes| restore(typed(grain), state, bytes)),

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::proto::{MigratedKind, Request, Response};
-use super::{GrainsBuilder, GrainsError};
+use super::{GrainsBuilder, GrainsError, executable};
 use crate::base::join::join_all;
 use crate::base::time;
 use crate::cluster::Cluster;
@@ -27,6 +27,9 @@ impl GrainsBuilder {
         let mut own = Vec::new();
         for kind in &self.kinds {
             if let Some(migration) = &kind.migration {
+                if let Some(id) = executable::id().await {
+                    migration.executable.get_or_init(|| id);
+                }
                 let types = MigratedKind {
                     name: kind.name().text.to_owned(),
                     similar: Vec::new(),

@@ -3,9 +3,17 @@
 //! Each field is sent after its length, in the order of registration. Another release may have sent more or fewer
 //! fields, or values with fields that this one does not know. An activation carries those to its next handoff, so
 //! that they outlast a rollback.
+//!
+//! A position does not identify a field, because a later release may reuse that of a removed one. So the ID of the
+//! program that has set a value precedes its length, and only that program restores a value that another has carried.
 
 use std::any::Any;
 use std::fmt::Display;
+use std::hash::{Hash, Hasher};
+use std::panic::Location;
+use std::sync::OnceLock;
+
+use xxhash_rust::xxh3::Xxh3;
 
 use crate::wire::differences::SkippedSetField;
 use crate::wire::{
@@ -20,10 +28,14 @@ type Restore = dyn Fn(&mut dyn Any, &[u8]) -> Result<(), CodecError> + Send + Sy
 #[derive(Default)]
 pub(super) struct Migration {
     pub(super) fields: Vec<MigratedField>,
+    /// The ID of the executable. The start sets it, if the executable can be read.
+    pub(super) executable: OnceLock<u64>,
 }
 
 pub(super) struct MigratedField {
     pub(super) ty: WireType,
+    /// The call of `migrate`, which identifies the field within an executable.
+    pub(super) location: &'static Location<'static>,
     /// Decodes a value, and drops it.
     pub(super) read: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
     pub(super) save: Box<Save>,
@@ -76,6 +88,16 @@ impl MigratedField {
 }
 
 impl Migration {
+    /// Returns an ID that changes with the executable, and with the fields that it has registered.
+    fn program(&self) -> [u8; 8] {
+        let mut id = Xxh3::new();
+        self.executable.get().hash(&mut id);
+        for field in &self.fields {
+            field.location.hash(&mut id);
+        }
+        id.finish().to_le_bytes()
+    }
+
     pub(super) fn types(&self) -> impl Iterator<Item = WireType> {
         self.fields.iter().map(|field| field.ty)
     }
@@ -88,7 +110,9 @@ impl Migration {
         out: &mut AlignedBuffer,
         report: &dyn Fn(&dyn Display),
     ) -> Result<(), EncodeError> {
+        let program = self.program();
         for (position, field) in self.fields.iter().enumerate() {
+            out.extend_from_slice(&program);
             let known = field.encode(grain)?;
             let mut value = known.as_slice();
             let mut merged = Vec::new();
@@ -114,16 +138,26 @@ impl Migration {
         mut state: &[u8],
         carried: &mut Carried,
     ) -> Result<(), CodecError> {
+        let program = self.program();
+        // Every release has a first field of its own.
+        let sender = state.first_chunk::<8>().copied();
         let mut result = Ok(());
         for (position, field) in self.fields.iter().enumerate() {
-            let Some((length, rest)) = state.split_first_chunk() else {
+            let Some((setter, rest)) = state.split_first_chunk::<8>() else {
                 return result;
             };
+            let (length, rest) = rest.split_first_chunk().ok_or("the state is truncated")?;
             let length = usize::try_from(u32::from_le_bytes(*length))?;
             let (value, rest) = rest
                 .split_at_checked(length)
                 .ok_or("the state is truncated")?;
             state = rest;
+            if Some(*setter) != sender && *setter != program {
+                let problem = "a value that another program has set was dropped, because it may \
+                    belong to a removed field";
+                result = result.and(Err(CodecError::from(problem)));
+                continue;
+            }
             match field.load(grain, value) {
                 Ok(unknown) => carried.unknown.extend(unknown.map(|it| (position, it))),
                 Err(error) => result = result.and(Err(error)),

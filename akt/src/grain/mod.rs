@@ -46,6 +46,7 @@ pub(crate) mod client;
 pub(crate) mod directory;
 #[cfg(feature = "persistence")]
 pub(crate) mod durable;
+mod executable;
 mod handle;
 mod handoff;
 mod keep_alive;

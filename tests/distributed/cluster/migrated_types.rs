@@ -408,6 +408,7 @@ struct Range {
     low: u64,
     high: u64,
     unit: String,
+    retries: u64,
 }
 
 #[handlers]
@@ -416,6 +417,11 @@ impl Range {
     pub fn raise(&mut self) -> u64 {
         self.high += 1;
         self.high
+    }
+
+    #[handler]
+    pub fn retries(&self) -> u64 {
+        self.retries
     }
 }
 
@@ -434,6 +440,22 @@ async fn last_migrated_field_outlasts_a_rollback_but_not_its_removal() {
         assert_eq!(node.grain::<Range>(1).raise().await, Ok(expected));
         node.shutdown().await;
     }
+}
+
+#[tokio::test]
+async fn carried_value_does_not_reach_a_new_field_in_its_position() {
+    let low = || GrainKind::<Range>::default().migrate(|range| &mut range.low);
+    let host = |name: &str, kind: GrainKind<Range>| member(name, &[]).grain_kind(kind);
+    let mut node = host("first", low()).start().await.unwrap();
+    node = replace(node, host("with", low().migrate(|range| &mut range.high))).await;
+    assert_eq!(node.grain::<Range>(1).raise().await, Ok(1));
+    node = replace(node, host("without", low())).await;
+    assert_eq!(node.grain::<Range>(1).retries().await, Ok(0));
+
+    let unrelated = low().migrate(|range| &mut range.retries);
+    node = replace(node, host("unrelated", unrelated)).await;
+    assert_eq!(node.grain::<Range>(1).retries().await, Ok(0));
+    node.shutdown().await;
 }
 
 #[tokio::test]

@@ -330,7 +330,7 @@ impl Host {
             migration_failed(entry, &error);
         }
 
-        // The value of a removed field must not reach a later field in the same position.
+        // A removed field's value is not carried, so a later field in its position starts without an error.
         let mut kinds = self.router.coordinator.hosting.migrated.iter();
         if kinds.any(|it| it.name == self.name.text && it.has_removed_field) {
             carried.surplus = Vec::new();

@@ -8,24 +8,20 @@
 //! No start can see the keys that older nodes store later, so a running node also reads all keys slowly, and warns.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
-use std::io::{self, BufRead, BufReader};
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use ring::digest::{Context, SHA256};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::hosts;
 use crate::actor::StoreError;
 use crate::base::join::join_all;
 use crate::base::limits::STORE_TIMEOUT;
-use crate::base::{is_simulated, panic, time};
-use crate::dispatch::task;
-use crate::grain::GrainsBuilder;
+use crate::base::{panic, time};
 use crate::grain::client::{Home, Links};
 use crate::grain::service::Service;
+use crate::grain::{GrainsBuilder, executable};
 use crate::persistence::data::schema::programs::{Category, CheckedHomes, Programs};
 use crate::persistence::data::{Page, StoredKind};
 use crate::persistence::identity;
@@ -131,30 +127,9 @@ async fn check_keys(
 
 /// Returns an ID that changes with the executable and with `home_id`, or `None` if either is unknown.
 async fn function_id(home_id: Option<u64>) -> Option<u64> {
-    static EXECUTABLE: LazyLock<Option<Vec<u8>>> = LazyLock::new(|| executable_digest().ok());
-
     let home_id = home_id?;
-    // A simulation must not depend on the build, or on another thread.
-    if is_simulated() {
-        return None;
-    }
-    let digest = task::spawn_blocking(|| EXECUTABLE.clone()).await.ok()??;
-    Some(xxh3_64_with_seed(&digest, home_id))
-}
-
-/// Hashes the contents, because reproducible builds give every executable the same modification time.
-fn executable_digest() -> io::Result<Vec<u8>> {
-    let mut file = BufReader::new(File::open(std::env::current_exe()?)?);
-    let mut digest = Context::new(&SHA256);
-    loop {
-        let chunk = file.fill_buf()?;
-        if chunk.is_empty() {
-            return Ok(digest.finish().as_ref().to_vec());
-        }
-        digest.update(chunk);
-        let length = chunk.len();
-        file.consume(length);
-    }
+    let executable = executable::id().await?;
+    Some(xxh3_64_with_seed(&executable.to_le_bytes(), home_id))
 }
 
 /// Reads the keys of each kind that has a home, and logs at most one warning for it.
