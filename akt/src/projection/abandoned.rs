@@ -2,8 +2,8 @@
 //!
 //! A rollback or another program may still need the events of such a projection, so its record stays until an operator
 //! removes it. But it would keep deleted events in the store forever. So a check notes the time in the record, and
-//! any runner clears that note. A note that outlasts [`RETENTION`] moves the offsets to the end, and halts the
-//! projection, so that it does not continue unnoticed with a gap.
+//! any runner clears that note. If the note outlasts [`RETENTION`] and an unread event has been deleted, the check
+//! moves the offsets to the end, and halts the projection, so that it does not continue unnoticed with a gap.
 
 use std::time::Duration;
 
@@ -16,9 +16,7 @@ use crate::cluster::Cluster;
 use crate::dispatch::task;
 use crate::persistence::Store;
 use crate::persistence::journal::Journal;
-use crate::persistence::store::{
-    History, ProjectionChange, SaveOutcome, bounded, millis, unix_millis,
-};
+use crate::persistence::store::{ProjectionChange, SaveOutcome, bounded, millis, unix_millis};
 
 /// How long a projection without a runner keeps deleted events in the store.
 const RETENTION: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -93,9 +91,8 @@ async fn limit_retention(
         return Ok(());
     }
 
-    // If the kind has deleted no event, skipping would free nothing.
-    let skips =
-        since.is_some() && history::of_kind(store, &record.kind).await? != History::Complete;
+    // Unless an unread event has been deleted, skipping would free nothing.
+    let skips = since.is_some() && history::has_expired(store, &record.kind, &unread).await?;
     record.control.abandoned_since = Some(now);
     if skips {
         record.control.mode = Mode::Halted;

@@ -179,6 +179,22 @@ async fn projection_that_has_run_within_30_days_misses_no_event() {
     assert_eq!(seen.of("a"), [1, 32]);
 }
 
+#[tokio::test(start_paused = true)]
+async fn dropped_projection_misses_no_event_because_of_an_earlier_deletion() {
+    let seen = Seen::default();
+    let store = MemoryStore::new();
+    assert_eq!(run_without_projection(&store, 1).await, 0);
+    run_with_projection(&store, 2, seen.projection()).await;
+    for day in [3, 34] {
+        let node = on_day(&store, day).start().await.unwrap();
+        deposit(&node, "a", [day]).await;
+        pass(secs(800)).await;
+        node.shutdown().await;
+    }
+    run_with_projection(&store, 35, seen.projection()).await;
+    assert_eq!(seen.of("a"), [3, 34]);
+}
+
 /// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
 #[tokio::test(start_paused = true)]
 async fn golden_file_of_a_dropped_projection_loads() {
