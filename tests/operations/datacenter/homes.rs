@@ -273,6 +273,18 @@ async fn only_the_function_that_has_started_last_skips_the_keys() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn accepted_kind_starts_before_its_keys_are_read() {
+    let store = LargeStore::new().await;
+    // At three seconds for each page, these take a minute to read.
+    store.add_wallets(STORED..10 * STORED).await;
+    let began = tokio::time::Instant::now();
+    let node = store.node(capturing(u64::MAX)).accept_schema("Wallet");
+    let node = start(node).await;
+    assert!(began.elapsed() < Duration::from_secs(45));
+    node.shutdown().await;
+}
+
 /// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
 #[tokio::test(start_paused = true)]
 async fn golden_file_with_a_checked_function_loads() {

@@ -6,6 +6,7 @@
 //! function were not checked with an earlier one.
 //!
 //! No start can see the keys that older nodes store later, so a running node also reads all keys slowly, and warns.
+//! A start that accepts the kind reads only one page. Its node reads the others without pauses, and records their homes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::hosts;
+use super::{hosts, schema};
 use crate::actor::StoreError;
 use crate::base::join::join_all;
 use crate::base::limits::STORE_TIMEOUT;
@@ -33,6 +34,9 @@ use crate::wire::KindId;
 
 /// Keeps the check from competing with the grains for the store.
 const PAGE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How often a start logs that it is still reading keys.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 impl GrainsBuilder {
     /// Fails if a stored grain would start empty in a datacenter that has never used this store.
@@ -91,15 +95,18 @@ async fn check_keys(
         home.ok().flatten().filter(|home| home != local)
     };
 
+    let is_accepted = identity::is_accepted(system, name);
     let mut checked = CheckedHomes::new(local);
     let mut from = Bytes::new();
+    let mut pages = 0_u64;
+    let mut next_report = time::later(time::now(), PROGRESS_INTERVAL);
     loop {
         let read = || foreign_homes(system, &foreign_home, kind, &from);
         let page = retry_at_start(should_retry, read).await?;
         // Without a record, nothing shows that the function has changed.
         if let Some(known) = &known
             && let Some(home) = page.items.iter().find(|home| !known.contains(*home))
-            && !identity::is_accepted(system, name)
+            && !is_accepted
         {
             let problem = format!(
                 "the store has grains of `{name}` whose home is now `{home}`, where they would start \
@@ -119,7 +126,21 @@ async fn check_keys(
             if checked.function.is_some() && checked.function == programs.function(name, local) {
                 return Ok(checked);
             }
+            if is_accepted {
+                // The ID would let the next start skip keys that no start has read.
+                checked.function = None;
+                return Ok(checked);
+            }
             tracing::info!(kind = name, "checking the home of each stored grain");
+        }
+        pages += 1;
+        if time::now() >= next_report {
+            tracing::info!(
+                kind = name,
+                pages,
+                "still checking the home of each stored grain"
+            );
+            next_report = time::later(time::now(), PROGRESS_INTERVAL);
         }
         from = next;
     }
@@ -134,14 +155,17 @@ async fn function_id(home_id: Option<u64>) -> Option<u64> {
 
 /// Reads the keys of each kind that has a home, and logs at most one warning for it.
 pub(super) async fn check(service: Arc<Service>, links: Arc<Links>) {
-    let system = service.coordinator().cluster.system();
     let mut kinds = super::stored_kinds(&service);
     kinds.retain(|kind| links.has_home(KindId::of(kind.types.name())));
-    join_all(kinds.iter().map(|kind| check_kind(system, &links, kind))).await;
+    join_all(kinds.iter().map(|kind| check_kind(&service, &links, kind))).await;
 }
 
-async fn check_kind(system: &ActorSystem, links: &Links, kind: &StoredKind) {
-    let id = KindId::of(kind.types.name());
+async fn check_kind(service: &Service, links: &Links, kind: &StoredKind) {
+    let system = service.coordinator().cluster.system();
+    let name = kind.types.name();
+    let is_accepted = identity::is_accepted(system, name);
+    let id = KindId::of(name);
+    let mut found = BTreeSet::new();
     let foreign_home = |key: &[u8]| links.foreign_home(id, key);
     let mut from = Bytes::new();
     loop {
@@ -154,18 +178,29 @@ async fn check_kind(system: &ActorSystem, links: &Links, kind: &StoredKind) {
                 }
                 Err(error) => return tracing::debug!(%error, "skipped the check for changed homes"),
             };
-        if !homes.is_empty() {
-            return tracing::warn!(
-                kind = kind.types.name(),
-                homes = ?BTreeSet::from_iter(homes),
-                "the store has grains whose home is another datacenter; unless that datacenter \
-                 shares this store, move their data there or restore the `home` function"
-            );
-        }
-        let Some(next) = next else { return };
+        found.extend(homes);
+        let Some(next) = next else { break };
         from = next;
-        time::sleep(PAGE_INTERVAL).await;
+        if !is_accepted {
+            if !found.is_empty() {
+                break;
+            }
+            time::sleep(PAGE_INTERVAL).await;
+        }
     }
+    if found.is_empty() {
+        return;
+    }
+
+    if is_accepted && let Err(error) = schema::record_homes(service, name, &found).await {
+        tracing::warn!(%error, kind = name, "failed to record the accepted homes in the store");
+    }
+    tracing::warn!(
+        kind = name,
+        homes = ?found,
+        "the store has grains whose home is another datacenter; unless that datacenter \
+         shares this store, move their data there or restore the `home` function"
+    );
 }
 
 /// Returns the foreign homes of a page of grains, except those that are known to use this store.
