@@ -1,5 +1,7 @@
 //! Messages serialized as Protocol Buffers.
 
+use akt::wire::{AlignedBuffer, EncodeError, Wire};
+
 use super::*;
 
 #[message(codec = protobuf, name = "shop.Order")]
@@ -40,4 +42,33 @@ async fn arguments_and_replies_cross_nodes() -> TestResult {
     };
     assert_eq!(bundler.bundle(order.clone()).await?.parts, [order]);
     Ok(())
+}
+
+#[test]
+fn order_is_refused_beyond_the_depth_that_prost_reads() {
+    let too_deep = Err(EncodeError::TooDeep { limit: 100 });
+    for (levels, expected) in [(100, Ok(())), (101, too_deep.clone()), (200_000, too_deep)] {
+        // The brackets and the quote in a string are no levels.
+        let mut order = Order {
+            item: format!("\"{}", "{".repeat(500)),
+            parts: Vec::new(),
+        };
+        for _ in 0..levels {
+            order = Order {
+                item: "}]".into(),
+                parts: vec![order],
+            };
+        }
+
+        let mut archived = AlignedBuffer::new();
+        assert_eq!(order.encode(&mut archived), expected, "{levels}");
+        let named = order.encode_named(None, &mut AlignedBuffer::new());
+        assert_eq!(named, expected, "{levels}");
+        assert!(expected.is_err() || Order::decode(archived.as_slice()).as_ref() == Ok(&order));
+
+        // Dropping the order as a whole would overflow the stack.
+        while let Some(part) = order.parts.pop() {
+            order = part;
+        }
+    }
 }

@@ -1,14 +1,24 @@
 //! The Protocol Buffers codec.
+//!
+//! prost measures and writes a message recursively, without a limit and without a way to interrupt it. So the
+//! nesting is first measured with `Debug`, which prost also derives, and which stops at its writer's error.
+
+use core::fmt::{self, Debug, Write};
 
 use prost::encoding::{WireType, decode_key, decode_varint, encode_varint};
 
 use crate::wire::document::{Document, Member, Structure};
-use crate::wire::{CodecError, CodedOrder, MessageCodec, NamedWriter, Protobuf, Purpose};
+use crate::wire::{
+    CodecError, CodedOrder, EncodeError, MessageCodec, NamedWriter, Protobuf, Purpose,
+};
 
 /// The nesting up to which prost decodes messages.
 const DEPTH: usize = 100;
 
-impl<T: prost::Message + Default> MessageCodec<T> for Protobuf {
+/// No readable message has more nested brackets. A level has up to three, as in `{ kind: Some(List(`.
+const MAX_BRACKETS: usize = 4 * DEPTH;
+
+impl<T: prost::Message + Default + Debug> MessageCodec<T> for Protobuf {
     const NAME: &'static str = "protobuf";
     const STRUCTURE: Option<Structure> = Some(Structure {
         parse: |message| parse(message, 0),
@@ -17,7 +27,20 @@ impl<T: prost::Message + Default> MessageCodec<T> for Protobuf {
     });
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
-        Ok(value.encode(out)?)
+        let too_deep = || CodecError::from(EncodeError::TooDeep { limit: DEPTH });
+        let mut brackets = Brackets::default();
+        if write!(brackets, "{value:?}").is_err() && brackets.deepest > MAX_BRACKETS {
+            return Err(too_deep());
+        }
+        let start = out.len();
+        value.encode(out)?;
+
+        // Each level has a bracket, but only prost's decoder counts the levels exactly.
+        let encoded = out.get(start..).unwrap_or_default();
+        if brackets.deepest >= DEPTH && T::decode(encoded).is_err() {
+            return Err(too_deep());
+        }
+        Ok(())
     }
 
     fn decode(bytes: &[u8]) -> Result<T, CodecError> {
@@ -25,11 +48,46 @@ impl<T: prost::Message + Default> MessageCodec<T> for Protobuf {
     }
 
     fn put_comparable(value: &T, out: &mut NamedWriter<'_>) -> Result<(), CodecError> {
-        let mut encoded = value.encode_to_vec();
+        let mut encoded = Vec::new();
+        <Self as MessageCodec<T>>::encode(value, &mut encoded)?;
         if out.purpose() == Purpose::Comparison(CodedOrder::Ignored) {
             sort_maps(&mut encoded, 0);
         }
         out.bytes(&encoded);
+        Ok(())
+    }
+}
+
+/// Measures the nesting of a `Debug` text, and fails beyond [`MAX_BRACKETS`].
+#[derive(Default)]
+struct Brackets {
+    open: usize,
+    deepest: usize,
+    is_in_string: bool,
+    is_escaped: bool,
+}
+
+impl Write for Brackets {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        for byte in text.bytes() {
+            if self.is_in_string {
+                self.is_in_string = self.is_escaped || byte != b'"';
+                self.is_escaped = !self.is_escaped && byte == b'\\';
+                continue;
+            }
+            match byte {
+                b'"' => self.is_in_string = true,
+                b'{' | b'[' | b'(' => {
+                    self.open += 1;
+                    self.deepest = self.deepest.max(self.open);
+                }
+                b'}' | b']' | b')' => self.open = self.open.saturating_sub(1),
+                _ => {}
+            }
+        }
+        if self.deepest > MAX_BRACKETS {
+            return Err(fmt::Error);
+        }
         Ok(())
     }
 }
