@@ -40,6 +40,10 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
     }
     let arguments = arguments(api, handler);
     let coded = CodedArguments::find(&api.shapes, &arguments, handler.is_stream);
+    // A decoded message would be encoded again for another node, which could change or refuse what serde has read.
+    let mut types = handler.arguments.iter().map(|argument| argument.ty);
+    let stays_encoded = !coded.is_empty()
+        || (!handler.is_stream && types.any(|ty| !ty.serde_type_checks().is_empty()));
     Operation {
         docs: handler.docs,
         verbs: if handler.is_get {
@@ -61,7 +65,7 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
         is_skippable: !handler.is_stream,
         invoke: Box::new(move |invocation| {
             let outcome = wait(
-                send::<G>(method, read, &coded, &invocation),
+                send::<G>(method, read, &coded, stays_encoded, &invocation),
                 invocation.timeout,
             );
             let Invocation { system, key, .. } = invocation;
@@ -120,15 +124,15 @@ fn send<G: Grain>(
     method: &'static Method,
     read: ReadReply,
     coded: &CodedArguments,
+    stays_encoded: bool,
     invocation: &Invocation,
 ) -> Result<oneshot::Receiver<Outcome>, Problem> {
     let (sink, outcome) = reply_channel(read);
     // Decoding here refuses bad input before any activation, with or without a key.
     let input = &invocation.input;
     let key = invocation.idempotency_key.clone();
-    // A key is stored with a serialized reply. Coded arguments would change if a decoded message were encoded
-    // for another node.
-    let message = if key.is_none() && coded.is_empty() {
+    // A key is stored with a serialized reply.
+    let message = if key.is_none() && !stays_encoded {
         decode::<G>(method, input.clone(), sink)?
     } else {
         let kind = key.map_or(CallKind::Plain, |key| CallKind::Keyed(Box::new(key)));
@@ -147,11 +151,13 @@ pub(super) fn encode_arguments<G: Grain>(
     coded: &CodedArguments,
     input: &Bytes,
 ) -> Result<Bytes, Problem> {
-    let mut loopback = Loopback::new(Encoding::Named);
-    if !coded.is_empty() {
+    let read_back = if coded.is_empty() {
+        ReadBack::Request
+    } else {
         // What the JSON codec writes here is replaced by the request's own JSON.
-        loopback = loopback.with_read_back(ReadBack::Unchecked);
-    }
+        ReadBack::Unchecked
+    };
+    let mut loopback = Loopback::new(Encoding::Named).with_read_back(read_back);
     let encoded = decode::<G>(method, input.clone(), None)?.encode(&mut loopback);
     encoded.map_err(|unsent| AskFault::from(unsent.fault))?;
     Ok(coded.restore(loopback.into_call().body.clone(), input))

@@ -526,6 +526,9 @@ impl Purpose {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ReadBack {
     Whole,
+    /// No handler has seen the value yet, so a field that serde replaces on each read has nothing to lose.
+    #[cfg_attr(not(feature = "http"), allow(dead_code))]
+    Request,
     /// Only an HTTP client gets the value, and it must not get the fields that serde skips anyway.
     WrittenFields,
     /// The caller has no use for a refusal.

@@ -88,6 +88,10 @@ pub trait MessageCodec<T> {
     #[doc(hidden)]
     const STRUCTURE: Option<Structure> = None;
 
+    /// Examines `T` without a value, if the codec lets a type leave fields out.
+    #[doc(hidden)]
+    const TYPE_CHECK: Option<TypeCheck> = None;
+
     /// Takes the place of `check_encoded` for an address, which may not outlive its target.
     #[doc(hidden)]
     fn note_stored_address(_encoded: &[u8]) {}
@@ -122,11 +126,16 @@ pub trait MessageCodec<T> {
         Unwritten::default()
     }
 
-    /// Returns two copies of `value` that have different values in an unwritten field, if the codec can make
-    /// those values up.
+    /// Returns `true` if `same` notices that an unwritten field is set to a value that the codec makes up.
     #[doc(hidden)]
-    fn copies_differing_in(_value: &T, _field: UnwrittenField) -> Option<(T, T)> {
-        None
+    fn is_covered(_value: &T, _field: UnwrittenField, _same: &dyn Fn(&T, &T) -> bool) -> bool {
+        false
+    }
+
+    /// Returns what is known about the type of an unwritten field.
+    #[doc(hidden)]
+    fn field_type(_value: &T, _field: UnwrittenField) -> FieldType {
+        FieldType::Other
     }
 
     /// Like `check_unchanged`, but ignores the fields that the codec does not write.
@@ -168,6 +177,9 @@ pub trait MessageCodec<T> {
     }
 }
 
+/// Fails unless a codec is known to keep every field of a type.
+pub(crate) type TypeCheck = fn() -> Result<(), CodecError>;
+
 /// The fields in a value that its codec reads, but never writes.
 #[doc(hidden)]
 #[derive(Debug, Default)]
@@ -187,15 +199,31 @@ pub struct UnwrittenField {
     /// The name of the struct or enum.
     pub(super) owner: &'static str,
     pub(super) name: &'static str,
+    /// Identifies the struct, if serde hides its list of names.
+    pub(super) hidden_site: Option<u64>,
+}
+
+/// What is known about the type of an [`UnwrittenField`].
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FieldType {
+    /// It has only one value.
+    Empty,
+    /// It has no space for what it is read from, so it may read all samples as the same value.
+    Narrow,
+    /// It is an enum, or serde hides it. It may read all samples as the same variant.
+    MaybeEnum,
+    /// Any other type.
+    Other,
 }
 
 /// Whether a written field may be replaced whenever the value is read, as by a new ID.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub enum MadeUp {
-    /// The value may come from a request, in which such a field has no value to lose.
+    /// No code has seen the field's value, or the bytes only serve to detect a change.
     Accepted,
-    /// The value is stored, and would differ after each load.
+    /// The reader would get another value than the writer had.
     Refused,
 }
 
@@ -300,7 +328,7 @@ where
         Ok(error) => S::Error::new(*error),
         Err(error) => S::Error::new(CodecFailure(error)),
     })?;
-    C::check_unchanged(value, &bytes, MadeUp::Accepted)
+    C::check_unchanged(value, &bytes, MadeUp::Refused)
         .map_err(|error| S::Error::new(CodecFailure(error)))?;
     Ok(CodedResolver {
         length: bytes.len(),
@@ -347,6 +375,9 @@ fn meaning<C: MessageCodec<T>, T>(bytes: &[u8]) -> Option<Vec<u8>> {
 pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     schema.coded(T::NAME, <T::Codec as MessageCodec<T>>::NAME);
     schema.skips_data |= T::SKIPS_FIELD || <T::Codec as MessageCodec<T>>::SKIPS_VALUE;
+    schema
+        .type_checks
+        .extend(<T::Codec as MessageCodec<T>>::TYPE_CHECK);
     // The description does not say what the value contains.
     if !<T::Codec as MessageCodec<T>>::IS_ADDRESS {
         schema.note_check();
@@ -415,11 +446,9 @@ fn written_for<C: MessageCodec<T>, T>(
         checked.map_err(|error| unreadable(core::any::type_name::<T>(), C::NAME, &error))?;
     }
     match read_back {
-        ReadBack::Whole if purpose == Purpose::Storage => {
-            C::check_unchanged(value, &bytes, MadeUp::Refused)?
-        }
-        ReadBack::Whole => C::check_unchanged(value, &bytes, MadeUp::Accepted)?,
-        ReadBack::WrittenFields => C::check_written_fields(value, &bytes, MadeUp::Accepted)?,
+        ReadBack::Whole => C::check_unchanged(value, &bytes, MadeUp::Refused)?,
+        ReadBack::Request => C::check_unchanged(value, &bytes, MadeUp::Accepted)?,
+        ReadBack::WrittenFields => C::check_written_fields(value, &bytes, MadeUp::Refused)?,
         ReadBack::Unchecked => {}
     }
     Ok(bytes)
@@ -442,7 +471,7 @@ pub(super) fn unwritten<T>(codec: &str, field: &str) -> CodecError {
     let name = core::any::type_name::<T>();
     let reason = format!(
         "the {codec} codec never writes `{field}` in this `{name}`; convert it to a `#[message]` type \
-         without a codec, or give it a `PartialEq` that covers the field, and leave the field at its default"
+         without a codec, or derive `PartialEq` and `Debug` for it, and leave the field at its default"
     );
     reason.into()
 }

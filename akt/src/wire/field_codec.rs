@@ -7,7 +7,7 @@ use rkyv::ser::{Allocator, Writer};
 use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Archive, Place, Serialize};
 
-use crate::wire::coded::{deserialize_by, put_by, serialize_by, take_by};
+use crate::wire::coded::{TypeCheck, deserialize_by, put_by, serialize_by, take_by};
 use crate::wire::{
     ArchivedCoded, Carries, CodecError, Coded, CodedResolver, MessageCodec, NamedError,
     NamedReader, NamedWriter, Schema, SchemaWriter, describe_coded, put_coded, resolve_coded,
@@ -55,6 +55,7 @@ impl<C: MessageCodec<T>, T> MessageCodec<Self> for CodedField<C, T> {
     const NAME: &'static str = C::NAME;
     const SKIPS_VALUE: bool = C::SKIPS_VALUE;
     const STRUCTURE: Option<super::document::Structure> = C::STRUCTURE;
+    const TYPE_CHECK: Option<TypeCheck> = C::TYPE_CHECK;
 
     fn encode(value: &Self, out: &mut Vec<u8>) -> Result<(), CodecError> {
         C::encode(&value.0, out)

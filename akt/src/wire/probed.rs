@@ -8,7 +8,9 @@ use core::marker::PhantomData;
 
 use crate::wire::adapter::Condition;
 use crate::wire::check::without_checks;
-use crate::wire::coded::{MadeUp, UnwrittenField, changed, incomparable, unwritten};
+use crate::wire::coded::{
+    FieldType, MadeUp, TypeCheck, UnwrittenField, changed, incomparable, unwritten,
+};
 use crate::wire::contents::secret_fields;
 use crate::wire::document::Structure;
 use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
@@ -43,6 +45,8 @@ pub trait Compares<T> {
     const SHOWN_ALIKE: Option<Same<T>> = None;
     /// Counts the parts that `Debug` shows with a usual default.
     const COUNT_BLANKS: Option<fn(&T) -> usize> = None;
+    /// Formats with `Debug`, with one field on each line.
+    const SHOW: Option<fn(&T) -> String> = None;
 
     /// Returns `true` if `read_back` gives a value that is known to differ.
     fn differs(value: &T, read_back: impl Fn() -> Option<T>) -> bool {
@@ -63,6 +67,7 @@ impl<T> Compares<T> for ComparedBy<BY_NOTHING> {}
 impl<T: Debug> Compares<T> for ComparedBy<BY_DEBUG> {
     const SHOWN_ALIKE: Option<Same<T>> = Some(is_shown_alike::<T>);
     const COUNT_BLANKS: Option<fn(&T) -> usize> = Some(count_blanks::<T>);
+    const SHOW: Option<fn(&T) -> String> = Some(show::<T>);
 }
 
 impl<T: PartialEq> Compares<T> for ComparedBy<BY_EQ> {
@@ -73,12 +78,17 @@ impl<T: PartialEq + Debug> Compares<T> for ComparedBy<BY_BOTH> {
     const EQUAL: Option<Same<T>> = Some(T::eq);
     const SHOWN_ALIKE: Option<Same<T>> = Some(is_shown_alike::<T>);
     const COUNT_BLANKS: Option<fn(&T) -> usize> = Some(count_blanks::<T>);
+    const SHOW: Option<fn(&T) -> String> = Some(show::<T>);
+}
+
+fn show<T: Debug>(value: &T) -> String {
+    format!("{value:#?}")
 }
 
 fn is_shown_alike<T: Debug>(one: &T, other: &T) -> bool {
     // Two copies of a hash table show their entries in different orders.
     let shown = |value: &T| {
-        let mut lines: Vec<_> = format!("{value:#?}").lines().map(str::to_owned).collect();
+        let mut lines: Vec<_> = show(value).lines().map(str::to_owned).collect();
         lines.sort_unstable();
         lines
     };
@@ -93,13 +103,57 @@ fn count_blanks<T: Debug>(value: &T) -> usize {
         .sum()
 }
 
-fn differs_by<T>(same: Same<T>, value: &T, read_back: impl Fn() -> Option<T>) -> bool {
+/// Returns each occurrence of a field in the output of `{:#?}`, without its name. serde may spell the name in
+/// another case.
+fn shown_field(shown: &str, name: &str) -> Vec<String> {
+    let letters = |name: &str| name.to_lowercase().replace(['_', '-'], "");
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let name = letters(name);
+    let mut found = Vec::new();
+    let mut lines = shown.lines().peekable();
+    while let Some(line) = lines.next() {
+        if let Some((label, start)) = line.trim_start().split_once(": ")
+            && letters(label) == name
+        {
+            let rest = core::iter::from_fn(|| lines.next_if(|next| indent(next) > indent(line)));
+            // Two copies of a hash table show their entries in different orders.
+            let mut rest: Vec<_> = rest.map(str::trim_start).collect();
+            rest.sort_unstable();
+            found.push(format!(": {start}{}", rest.concat()));
+        }
+    }
+    found.sort_unstable();
+    found
+}
+
+/// Returns `true` if a field that is shown in this way is not redacted, although no sample has changed it.
+fn is_unredacted(shown: &str, field_type: FieldType) -> bool {
+    let is_variant = || {
+        let name = shown.trim_start_matches(": ").trim_end_matches(',');
+        name.starts_with(char::is_uppercase)
+            && name.contains(char::is_lowercase)
+            && name.chars().all(char::is_alphanumeric)
+    };
+    field_type == FieldType::Narrow
+        || BLANKS.iter().any(|blank| shown.contains(blank))
+        || (field_type == FieldType::MaybeEnum && is_variant())
+}
+
+fn differs_by<T>(
+    same: impl Fn(&T, &T) -> bool,
+    value: &T,
+    read_back: impl Fn() -> Option<T>,
+) -> bool {
     read_back().is_some_and(|copy| !same(&copy, value)) && is_repeatable(same, value, read_back)
 }
 
 /// A value equals nothing if it has a NaN, if a part such as an ID is made up whenever it is read, or if `Debug`
 /// shows an address. Both copies are alive at once, so their addresses differ.
-fn is_repeatable<T>(same: Same<T>, value: &T, read_back: impl Fn() -> Option<T>) -> bool {
+fn is_repeatable<T>(
+    same: impl Fn(&T, &T) -> bool,
+    value: &T,
+    read_back: impl Fn() -> Option<T>,
+) -> bool {
     let copies = read_back().zip(read_back());
     copies.is_some_and(|(first, second)| same(&first, &second)) && same(value, value)
 }
@@ -110,22 +164,28 @@ fn check_unset<T, C: MessageCodec<T>, By: Compares<T>>(
     field: UnwrittenField,
     read_back: impl Fn() -> Option<T> + Copy,
 ) -> Result<(), CodecError> {
-    let is_usable = |same: &Same<T>| is_repeatable(*same, value, read_back);
-    let equal = By::EQUAL.filter(is_usable);
-    let copies = C::copies_differing_in(value, field);
-    let covers_field = |same: &Same<T>| {
-        copies
-            .as_ref()
-            .is_some_and(|(one, other)| !same(one, other))
+    let covers_field = |same: &dyn Fn(&T, &T) -> bool| {
+        is_repeatable(same, value, read_back) && C::is_covered(value, field, same)
+    };
+    if By::EQUAL.is_some_and(|equal| covers_field(&equal)) {
+        return Ok(());
+    }
+    let field_type = C::field_type(value, field);
+    if field_type == FieldType::Empty {
+        return Ok(());
+    }
+    let Some(((show, shown_alike), copy)) = By::SHOW.zip(By::SHOWN_ALIKE).zip(read_back()) else {
+        return Err(unwritten::<T>(C::NAME, field.name));
     };
 
-    let is_set = if equal.as_ref().is_some_and(covers_field) {
-        false
-    } else if let Some(alike) = By::SHOWN_ALIKE.filter(covers_field).filter(is_usable) {
-        differs_by(alike, value, read_back)
-    } else if copies.is_none() && equal.is_some() {
-        // The field's type needs a particular syntax, so nothing shows that `PartialEq` ignores it.
-        By::is_blanked(value, read_back)
+    // `Debug` also shows the caches that serde skips, so the field alone is compared if its name is found.
+    let shown = |value: &T| shown_field(&show(value), field.name);
+    let unset = shown(&copy);
+    let is_revealed = !unset.is_empty() && unset.iter().all(|it| is_unredacted(it, field_type));
+    let is_set = if is_revealed || covers_field(&|one, other| shown(one) == shown(other)) {
+        shown(value) != unset
+    } else if covers_field(&shown_alike) {
+        !shown_alike(value, &copy)
     } else {
         return Err(unwritten::<T>(C::NAME, field.name));
     };
@@ -178,6 +238,7 @@ where
     const NAME: &'static str = C::NAME;
     const IS_ADDRESS: bool = C::IS_ADDRESS;
     const STRUCTURE: Option<Structure> = C::STRUCTURE;
+    const TYPE_CHECK: Option<TypeCheck> = C::TYPE_CHECK;
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         C::encode(value, out)

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use rkyv::{Archive, Deserialize, Serialize, bytecheck::CheckBytes};
 
 use crate::base::limits::WIRE_DEPTH;
+use crate::wire::coded::TypeCheck;
 use crate::wire::serde_info::SerdeOutline;
 use crate::wire::{
     NamedError, NamedReader, NamedWriter, Part, Wire, WireDecoder, WireEncoder, WireValidator,
@@ -151,6 +152,8 @@ pub struct SchemaWriter {
     pub(super) has_failure: bool,
     /// A codec leaves out a field that is declared to be skipped.
     pub(super) skips_data: bool,
+    /// One for each part that serde writes.
+    pub(super) type_checks: Vec<TypeCheck>,
     /// While it is set, the parts of a type are listed here instead of being described.
     outline: Option<Outline>,
 }
@@ -259,6 +262,14 @@ impl WireType {
         let mut schema = SchemaWriter::default();
         (self.describe)(&mut schema);
         schema.skips_data
+    }
+
+    /// Returns a check for each part of the type that serde writes.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn serde_type_checks(self) -> Vec<TypeCheck> {
+        let mut schema = SchemaWriter::default();
+        (self.describe)(&mut schema);
+        schema.type_checks
     }
 
     /// Returns `true` if the type has a field with one of `names`: `title|item`.

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 
 use super::nulls::{check_somes, visit_parts};
 use crate::wire::check::without_checks;
-use crate::wire::coded::{MadeUp, Unwritten, UnwrittenField};
+use crate::wire::coded::{FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::{Cbor, CodecError, MessageCodec, NamedWriter};
 
@@ -24,6 +24,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         write,
         blanks: &[&[NULL], &[0xf4], &[0], &[0xf9, 0, 0], &[0x60], &[0x40]],
     });
+    const TYPE_CHECK: Option<TypeCheck> = Some(super::unwritten::check_type::<Self, T>);
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let hidden = visit_parts(value)?;
@@ -55,8 +56,12 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         super::unwritten::unwritten_fields(value)
     }
 
-    fn copies_differing_in(value: &T, field: UnwrittenField) -> Option<(T, T)> {
-        super::unwritten::copies_differing_in(value, field)
+    fn is_covered(value: &T, field: UnwrittenField, same: &dyn Fn(&T, &T) -> bool) -> bool {
+        super::unwritten::is_covered(value, field, same)
+    }
+
+    fn field_type(value: &T, field: UnwrittenField) -> FieldType {
+        super::unwritten::field_type(value, field)
     }
 
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {

@@ -91,10 +91,12 @@ pub(super) struct Field {
     pub(super) value: Value,
     /// `skip_serializing_if` has left the value out.
     pub(super) is_skipped: bool,
+    /// It is the tag that serde adds to the fields of an internally tagged type.
+    pub(super) is_tag: bool,
 }
 
 impl Value {
-    fn is_same(&self, other: &Self) -> bool {
+    pub(super) fn is_same(&self, other: &Self) -> bool {
         let bytes = |value: &Self| comparable(|out| out.inside_codec(|out| value.put(out)));
         bytes(self) == bytes(other)
     }
@@ -163,6 +165,7 @@ impl Value {
             name: "0",
             value,
             is_skipped: false,
+            is_tag: false,
         }];
         Self::Fields(Fields {
             owner: "",
@@ -401,13 +404,16 @@ macro_rules! fields {
                 value: &T,
             ) -> Result<(), Error> {
                 let value = value.serialize(ToValue)?;
-                self.named.push(Field { name, value, is_skipped: false });
+                // No field of a struct has the unsized type `str`.
+                let is_tag = self.named.is_empty() && type_name::<T>() == type_name::<str>();
+                self.named.push(Field { name, value, is_skipped: false, is_tag });
                 Ok(())
             }
 
             // The field is still part of the type. Leaving it out would look like another release.
             fn skip_field(&mut self, name: &'static str) -> Result<(), Error> {
-                self.named.push(Field { name, value: Value::Nothing, is_skipped: true });
+                let value = Value::Nothing;
+                self.named.push(Field { name, value, is_skipped: true, is_tag: false });
                 Ok(())
             }
 

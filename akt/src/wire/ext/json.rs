@@ -16,7 +16,7 @@ use crate::base::limits::JSON_CODEC_DEPTH;
 use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
 use crate::wire::check::without_checks;
-use crate::wire::coded::{MadeUp, Unwritten, UnwrittenField, put_by};
+use crate::wire::coded::{FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField, put_by};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::probed::{ComparedBy, Compares, Probed, Visits};
 use crate::wire::{CodecError, CodedField, Json, MessageCodec, NamedWriter};
@@ -31,6 +31,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
         write,
         blanks: &[NULL, b"false", b"0", b"0.0", b"\"\""],
     });
+    const TYPE_CHECK: Option<TypeCheck> = Some(super::unwritten::check_type::<Self, T>);
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let hidden = hidden_somes(value, Floats::Finite, JSON_CODEC_DEPTH)?;
@@ -75,8 +76,12 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
         super::unwritten::unwritten_fields(value)
     }
 
-    fn copies_differing_in(value: &T, field: UnwrittenField) -> Option<(T, T)> {
-        super::unwritten::copies_differing_in(value, field)
+    fn is_covered(value: &T, field: UnwrittenField, same: &dyn Fn(&T, &T) -> bool) -> bool {
+        super::unwritten::is_covered(value, field, same)
+    }
+
+    fn field_type(value: &T, field: UnwrittenField) -> FieldType {
+        super::unwritten::field_type(value, field)
     }
 
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {

@@ -4,6 +4,12 @@
 mod cbor;
 #[cfg(any(feature = "cbor", feature = "json"))]
 mod compare;
+#[cfg(any(feature = "cbor", feature = "json"))]
+mod complaints;
+#[cfg(any(feature = "cbor", feature = "json"))]
+mod examples;
+#[cfg(any(feature = "cbor", feature = "json"))]
+mod hidden;
 #[cfg(feature = "json")]
 mod json;
 #[cfg(any(feature = "cbor", feature = "json"))]

@@ -1,40 +1,71 @@
-//! Makes up two different values of any type that serde can read without a particular syntax.
+//! Makes up different values of any type that serde can read without an unusual syntax.
 
 use core::iter::{once, repeat_n};
 
-use serde::de::value::{Error, MapAccessDeserializer, MapDeserializer, SeqDeserializer};
-use serde::de::{Deserializer, Error as _, IntoDeserializer, Visitor};
+use serde::de::value::{MapAccessDeserializer, MapDeserializer, SeqDeserializer};
+use serde::de::{Deserializer, IntoDeserializer, Visitor};
+
+use super::complaints::Error;
+
+/// Texts in the syntaxes that types commonly parse.
+pub(super) const TEXTS: [&str; 17] = [
+    "1",
+    "2",
+    "a",
+    "a@example.com",
+    "https://example.com/",
+    "192.0.2.1",
+    "192.0.2.1:1",
+    "00000000-0000-4000-8000-000000000001",
+    "01ARZ3NDEKTSV4RRFFQ69G5FAV",
+    "1.0.0",
+    "1s",
+    "PT1S",
+    "12:00:00",
+    "2030-01-31",
+    "2030-01-31T12:00:00",
+    "2030-01-31T12:00:00Z",
+    "2030-01-31T12:00:00+00:00[UTC]",
+];
 
 /// Ends the recursion of an enum whose variant contains the enum.
 const MAX_DEPTH: u8 = 8;
 
-/// The input from which one of the two values is read.
+/// The input from which one value is read.
 #[derive(Clone, Copy)]
 pub(super) struct Sample {
+    /// Selects the second of two numbers, the last variant, and a collection with an element.
     is_second: bool,
+    text: Option<&'static str>,
     depth: u8,
 }
 
 impl Sample {
-    pub(super) const BOTH: [Self; 2] = [Self::new(false), Self::new(true)];
+    /// Only a type that needs no text can read this.
+    pub(super) const WITHOUT_TEXT: Self = Self {
+        is_second: true,
+        text: None,
+        depth: 0,
+    };
 
-    const fn new(is_second: bool) -> Self {
-        Self {
-            is_second,
+    pub(super) fn all() -> impl Iterator<Item = Self> {
+        TEXTS.into_iter().enumerate().map(|(index, text)| Self {
+            is_second: index > 0,
+            text: Some(text),
             depth: 0,
-        }
+        })
     }
 
     /// Returns the input of a field.
     fn inside(self) -> Result<Self, Error> {
         if self.depth == MAX_DEPTH {
-            return Err(Error::custom("the type is recursive"));
+            return Err(Error);
         }
         let depth = self.depth + 1;
         Ok(Self { depth, ..self })
     }
 
-    /// Returns the elements of a collection. Only the second value has one, whose own collections are empty.
+    /// Returns the elements of a collection. Only a second sample has one, whose own collections are empty.
     fn elements(self) -> Result<impl Iterator<Item = Self>, Error> {
         let element = Self {
             is_second: false,
@@ -44,7 +75,7 @@ impl Sample {
     }
 }
 
-impl IntoDeserializer<'_> for Sample {
+impl IntoDeserializer<'_, Error> for Sample {
     type Deserializer = Self;
 
     fn into_deserializer(self) -> Self {
@@ -65,7 +96,7 @@ impl<'de> Deserializer<'de> for Sample {
     type Error = Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_str(if self.is_second { "2" } else { "1" })
+        visitor.visit_str(self.text.ok_or(Error)?)
     }
 
     numbers! {
@@ -79,9 +110,6 @@ impl<'de> Deserializer<'de> for Sample {
     }
 
     fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        if self.depth == 0 {
-            return Err(Error::custom("the type has only one value"));
-        }
         visitor.visit_unit()
     }
 

@@ -1,56 +1,174 @@
 //! Finds the fields of a serde value that `Deserialize` reads and `Serialize` never writes.
 //!
 //! Only `Deserialize` names such a field, so the value is read back from serde's data model, and each struct's
-//! list of names is compared with what was written. serde hides that list inside a flattened field and inside
-//! an enum that is untagged or internally tagged.
+//! list of names is compared with what was written. serde [hides](super::hidden) that list inside a flattened
+//! field and inside an enum that is untagged or internally tagged.
 //!
 //! The same reader can set such a field, which shows whether the type's `PartialEq` or `Debug` covers it.
 
+use core::any::type_name;
 use core::cell::RefCell;
-use core::mem::discriminant;
+use core::iter::{once, repeat_n};
+use core::mem::{Discriminant, discriminant, needs_drop};
+use std::collections::BTreeMap;
 
 use serde::Serialize;
-use serde::de::value::{Error, MapAccessDeserializer, MapDeserializer, SeqDeserializer};
+use serde::de::value::{MapAccessDeserializer, MapDeserializer, SeqDeserializer};
 use serde::de::{
     self, Deserialize, DeserializeOwned, DeserializeSeed, Deserializer, IntoDeserializer, Visitor,
 };
 
 use super::compare::{Fields, Value, to_value};
+use super::complaints::Error;
+use super::examples::examples;
+use super::hidden::{self, Edit, Key, Site, SiteId};
 use super::sample::Sample;
 use crate::wire::check::without_checks;
-use crate::wire::coded::{Unwritten, UnwrittenField};
+use crate::wire::coded::{FieldType, Unwritten, UnwrittenField};
+use crate::wire::{CodecError, MessageCodec};
 
 pub(super) fn unwritten_fields<T: Serialize + DeserializeOwned>(value: &T) -> Unwritten {
-    let found = RefCell::default();
     // The codec reports a value that cannot be written or read.
-    if let Ok(value) = &to_value(value) {
-        drop(read::<T>(value, &found, None));
+    let Ok(value) = &to_value(value) else {
+        return Unwritten::default();
+    };
+    let notes = RefCell::default();
+    drop(read::<T>(value, &notes, None));
+    let Notes {
+        mut found, sites, ..
+    } = notes.into_inner();
+
+    for (id, site) in sites {
+        let reread = |edit: Option<Edit<'_>>| {
+            let change = edit.map(|edit| Change::Hidden(id, edit));
+            to_value(&read::<T>(value, &RefCell::default(), change)?).ok()
+        };
+        for name in site.unwritten(type_name::<T>(), id, &reread) {
+            let field = UnwrittenField {
+                within: site.within,
+                owner: site.owner,
+                name,
+                hidden_site: Some(id),
+            };
+            found.fields.extend(repeat_n(field, site.structs));
+        }
     }
-    found.into_inner()
+    found
 }
 
-pub(super) fn copies_differing_in<T: Serialize + DeserializeOwned>(
+pub(super) fn is_covered<T: Serialize + DeserializeOwned>(
     value: &T,
     field: UnwrittenField,
-) -> Option<(T, T)> {
-    let value = to_value(value).ok()?;
-    let copy = |sample| read(&value, &RefCell::default(), Some(&(field, sample)));
-    let [first, second] = Sample::BOTH.map(copy);
-    first.zip(second)
+    same: &dyn Fn(&T, &T) -> bool,
+) -> bool {
+    let Ok(value) = &to_value(value) else {
+        return false;
+    };
+    let Some(unset) = read::<T>(value, &RefCell::default(), None) else {
+        return false;
+    };
+    let is_noticed = |change: Change<'_>| {
+        let copy = read::<T>(value, &RefCell::default(), Some(change));
+        copy.is_some_and(|copy| !same(&unset, &copy))
+    };
+    match field.hidden_site {
+        None => Sample::all().any(|sample| is_noticed(Change::Supply(field, sample))),
+        Some(id) => hidden::samples().iter().any(|sample| {
+            let edit = Edit::Add(Key::Name(field.name), sample, 1);
+            is_noticed(Change::Hidden(id, edit))
+        }),
+    }
+}
+
+pub(super) fn field_type<T: Serialize + DeserializeOwned>(
+    value: &T,
+    field: UnwrittenField,
+) -> FieldType {
+    if field.hidden_site.is_some() {
+        return FieldType::MaybeEnum;
+    }
+    let Ok(value) = &to_value(value) else {
+        return FieldType::Other;
+    };
+    let notes = RefCell::default();
+    let change = Change::Supply(field, Sample::WITHOUT_TEXT);
+    let needs_text = read::<T>(value, &notes, Some(change)).is_none();
+    match notes.into_inner().supplied {
+        Some(Layout { bytes: 0, .. }) => FieldType::Empty,
+        Some(layout) if !layout.owns_memory && (needs_text || layout.bytes == 1) => {
+            FieldType::Narrow
+        }
+        Some(layout) if layout.is_enum => FieldType::MaybeEnum,
+        _ => FieldType::Other,
+    }
+}
+
+/// Fails unless serde both writes and reads each field of each struct and variant in a `T`.
+pub(super) fn check_type<C: MessageCodec<T>, T: Serialize + DeserializeOwned>()
+-> Result<(), CodecError> {
+    let codec = C::NAME;
+    let name = type_name::<T>();
+    let unknown = || {
+        format!(
+            "akt cannot tell whether the {codec} codec keeps all of a `{name}`, because it uses \
+             `flatten`, `untagged` or `tag`, or accepts no sample value"
+        )
+    };
+    for example in examples::<T>().ok_or_else(unknown)? {
+        let notes = RefCell::default();
+        let is_readable = read::<T>(&to_value(&example)?, &notes, None).is_some();
+        let Notes { found, unread, .. } = notes.into_inner();
+        let mut unwritten = found.fields.into_iter();
+        let unwritten = unwritten.find(|field| field_type(&example, *field) != FieldType::Empty);
+        if let Some(field) = unwritten.map(|field| field.name).or(unread) {
+            return Err(format!("the {codec} codec does not keep `{field}` in a `{name}`").into());
+        }
+        if !is_readable {
+            return Err(unknown().into());
+        }
+    }
+    Ok(())
 }
 
 fn read<T: DeserializeOwned>(
     value: &Value,
-    found: &RefCell<Unwritten>,
-    supplied: Option<&(UnwrittenField, Sample)>,
+    notes: &RefCell<Notes>,
+    change: Option<Change<'_>>,
 ) -> Option<T> {
     let reader = Reader {
         value,
         within: "",
-        found,
-        supplied,
+        is_inside_variant: false,
+        notes,
+        change,
     };
     without_checks(|| T::deserialize(reader)).ok()
+}
+
+/// What one reading of a value has found.
+#[derive(Default)]
+struct Notes {
+    found: Unwritten,
+    /// The structs whose lists of names are hidden.
+    sites: BTreeMap<SiteId, Site>,
+    /// A field that is written, but never read.
+    unread: Option<&'static str>,
+    /// The type of the supplied field.
+    supplied: Option<Layout>,
+}
+
+struct Layout {
+    bytes: usize,
+    owns_memory: bool,
+    is_enum: bool,
+}
+
+/// How the input differs from what was written.
+#[derive(Clone, Copy)]
+enum Change<'a> {
+    /// An unwritten field is read anyway, from this input.
+    Supply(UnwrittenField, Sample),
+    Hidden(SiteId, Edit<'a>),
 }
 
 #[derive(Clone, Copy)]
@@ -58,25 +176,70 @@ struct Reader<'a> {
     value: &'a Value,
     /// The name of the nearest field around the value.
     within: &'static str,
-    found: &'a RefCell<Unwritten>,
-    /// An unwritten field that is read anyway, and its input.
-    supplied: Option<&'a (UnwrittenField, Sample)>,
+    /// The value is a variant whose name has been read.
+    is_inside_variant: bool,
+    notes: &'a RefCell<Notes>,
+    change: Option<Change<'a>>,
 }
 
 impl<'a> Reader<'a> {
     fn of(self, value: &'a Value) -> Self {
-        Self { value, ..self }
+        Self {
+            value,
+            is_inside_variant: false,
+            ..self
+        }
     }
 
-    fn entries(self, fields: &'a Fields) -> impl de::MapAccess<'a, Error = Error> {
+    fn written(self, fields: &'a Fields) -> impl Iterator<Item = (Key, Self)> {
         let written = fields.named.iter().filter(|field| !field.is_skipped);
-        MapDeserializer::new(written.map(move |field| {
+        written.map(move |field| {
             let reader = Self {
                 within: field.name,
                 ..self.of(&field.value)
             };
-            (field.name, reader)
-        }))
+            (Key::Name(field.name), reader)
+        })
+    }
+
+    fn entries(self, fields: &'a Fields) -> impl de::MapAccess<'a, Error = Error> {
+        MapDeserializer::new(self.written(fields))
+    }
+
+    /// Reads a struct or a variant for a visitor that has not said what it expects.
+    fn read_hidden<V: Visitor<'a>>(
+        self,
+        fields: &'a Fields,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        if !fields.variant.is_empty() && !self.is_inside_variant {
+            let content = match fields.named.first() {
+                Some(unnamed) if fields.owner.is_empty() => self.of(&unnamed.value),
+                _ => Self {
+                    is_inside_variant: true,
+                    ..self
+                },
+            };
+            let entry = (Key::Name(fields.variant), content);
+            return visitor.visit_map(MapDeserializer::new(once(entry)));
+        }
+
+        let id = Site::id(self.within, fields);
+        let mut notes = self.notes.borrow_mut();
+        let site = notes.sites.entry(id);
+        site.or_insert_with(|| Site::new(self.within, fields))
+            .structs += 1;
+        drop(notes);
+
+        let added = match self.change {
+            Some(Change::Hidden(site, edit)) if site == id => match edit {
+                Edit::Replace(input) => return self.of(input).deserialize_any(visitor),
+                Edit::Add(key, input, times) => Some(repeat_n((key, self.of(input)), times)),
+            },
+            _ => None,
+        };
+        let entries = self.written(fields).chain(added.into_iter().flatten());
+        visitor.visit_map(MapDeserializer::new(entries))
     }
 
     /// Reads a struct, or a variant with named fields.
@@ -88,20 +251,26 @@ impl<'a> Reader<'a> {
     ) -> Result<V::Value, Error> {
         match self.value {
             // A type that is read through another one may accept more than it contains.
-            Value::Fields(written) if written.owner == owner => visitor.visit_map(FieldReader {
-                entries: self.entries(written),
-                written,
-                unchecked: read,
-                reader: self,
-                sample: None,
-            }),
+            Value::Fields(written) if written.owner == owner => {
+                let mut fields = written.named.iter();
+                if let Some(field) = fields.find(|it| !it.is_tag && !read.contains(&it.name)) {
+                    self.notes.borrow_mut().unread = Some(field.name);
+                }
+                visitor.visit_map(FieldReader {
+                    entries: self.entries(written),
+                    written,
+                    unchecked: read,
+                    reader: self,
+                    sample: None,
+                })
+            }
             Value::Fields(written) => visitor.visit_map(self.entries(written)),
             _ => self.deserialize_any(visitor),
         }
     }
 }
 
-impl<'a> IntoDeserializer<'a> for Reader<'a> {
+impl<'a> IntoDeserializer<'a, Error> for Reader<'a> {
     type Deserializer = Self;
 
     fn into_deserializer(self) -> Self {
@@ -114,7 +283,7 @@ impl<'a> Deserializer<'a> for Reader<'a> {
 
     fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
         if matches!(self.value, Value::Flattened(_) | Value::Fields(_)) {
-            self.found.borrow_mut().is_incomplete = true;
+            self.notes.borrow_mut().found.is_incomplete = true;
         }
         match self.value {
             Value::Nothing => visitor.visit_unit(),
@@ -139,7 +308,7 @@ impl<'a> Deserializer<'a> for Reader<'a> {
                 let entries = entries.map(|[key, value]| (self.of(key), self.of(value)));
                 visitor.visit_map(MapDeserializer::new(entries))
             }
-            Value::Fields(fields) => visitor.visit_map(self.entries(fields)),
+            Value::Fields(fields) => self.read_hidden(fields, visitor),
         }
     }
 
@@ -280,12 +449,13 @@ impl<'a, M> FieldReader<'a, M> {
                 within: self.reader.within,
                 owner: self.written.owner,
                 name,
+                hidden_site: None,
             };
-            self.reader.found.borrow_mut().fields.push(field);
-            if let Some((supplied, sample)) = self.reader.supplied
-                && *supplied == field
+            self.reader.notes.borrow_mut().found.fields.push(field);
+            if let Some(Change::Supply(supplied, sample)) = self.reader.change
+                && supplied == field
             {
-                self.sample = Some(*sample);
+                self.sample = Some(sample);
                 supplied_name = Some(name);
             }
         }
@@ -312,7 +482,15 @@ impl<'a, M: de::MapAccess<'a, Error = Error>> de::MapAccess<'a> for FieldReader<
 
     fn next_value_seed<S: DeserializeSeed<'a>>(&mut self, seed: S) -> Result<S::Value, Error> {
         match self.sample.take() {
-            Some(sample) => seed.deserialize(sample),
+            Some(sample) => {
+                self.reader.notes.borrow_mut().supplied = Some(Layout {
+                    bytes: size_of::<S::Value>(),
+                    owns_memory: needs_drop::<S::Value>(),
+                    // Any other type has a discriminant of one byte.
+                    is_enum: size_of::<Discriminant<S::Value>>() > 1,
+                });
+                seed.deserialize(sample)
+            }
             None => self.entries.next_value_seed(seed),
         }
     }

@@ -274,3 +274,21 @@ fn http_refuses_what_it_would_change() {
     assert_eq!(reply(sign_up("")), "sam");
     problem(&sign_up("tea"), 400, "invalid-input");
 }
+
+#[test]
+fn request_with_a_new_id_reaches_another_node() {
+    let runtime = runtime();
+    let store = MemoryStore::new();
+    let host = member(bare(), None).store(store.clone()).grain::<Locker>();
+    let host = runtime.wait(host.start()).unwrap();
+    let other = member(bare(), Some(&host)).store(store);
+    let other = runtime.wait(other.start()).unwrap();
+    let api = Api::new(other.system()).grain::<Locker>().public();
+    let server = Server::start(&runtime, other.system(), 0, api);
+
+    let signup = json!({ "login": { "user": "sam" }, "ticket": {}, "stamp": [1] });
+    for headers in [&[][..], &["Idempotency-Key: sign-up"]] {
+        let response = server.post_with("/Locker/1/sign_up", headers, json!({ "signup": signup }));
+        assert_eq!(reply(response), "sam", "{headers:?}");
+    }
+}

@@ -89,6 +89,114 @@ fn tagged(secret: &str) -> Tagged {
     }
 }
 
+/// serde hides the names of the fields, and `Debug` hides their values.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "type")]
+pub enum Method {
+    Open,
+    Direct {
+        user: String,
+        #[serde(default, skip_serializing)]
+        secret: Redacted,
+    },
+    Inner(Named),
+    Nested {
+        access: Access,
+    },
+    /// It reads more names than it writes, but loses nothing.
+    Sized {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        address: Option<IpAddr>,
+        size: Size,
+    },
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Named {
+    user: u8,
+    #[serde(default, skip_serializing)]
+    secret: Redacted,
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub enum Access {
+    Key {
+        #[serde(default, skip_serializing)]
+        secret: Redacted,
+    },
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(from = "AnySize")]
+pub struct Size {
+    cm: u32,
+}
+
+#[derive(Deserialize)]
+struct AnySize {
+    cm: u32,
+    _unit: Option<String>,
+}
+
+impl From<AnySize> for Size {
+    fn from(size: AnySize) -> Self {
+        Self { cm: size.cm }
+    }
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum Untagged {
+    Known {
+        user: String,
+        #[serde(default, skip_serializing)]
+        secret: Redacted,
+    },
+    Anonymous {
+        id: u8,
+    },
+}
+
+/// It reads every unknown text as its default.
+#[derive(Debug, Default, PartialEq, Deserialize)]
+#[serde(from = "String")]
+pub enum Rank<T: Default> {
+    #[default]
+    Guest,
+    Admin(T),
+}
+
+impl<T: Default> From<String> for Rank<T> {
+    fn from(text: String) -> Self {
+        if text == "admin" {
+            Self::Admin(T::default())
+        } else {
+            Self::Guest
+        }
+    }
+}
+
+/// It reads none of akt's samples.
+#[derive(Default, PartialEq, Deserialize)]
+#[serde(try_from = "String")]
+pub struct Token(String);
+
+impl TryFrom<String> for Token {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, &'static str> {
+        let token = text.strip_prefix("token-").ok_or("no token")?;
+        Ok(Self(token.into()))
+    }
+}
+
+impl Debug for Token {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Token")
+    }
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Role {
     #[serde(skip_deserializing)]
@@ -122,6 +230,12 @@ pub enum Case {
     Fresh(#[message(codec = json)] Fresh<Login<String>>),
     FreshOnly(#[message(codec = json)] Fresh<u8>),
     Ticket(#[message(codec = json)] Ticket),
+    Method(#[message(codec = json)] Method),
+    MethodById(#[message(codec = json)] ById<Method>),
+    Untagged(#[message(codec = json)] Untagged),
+    RankById(#[message(codec = json)] ById<Login<Rank<()>>>),
+    Rank(#[message(codec = json)] Login<Rank<String>>),
+    Token(#[message(codec = json)] ById<Login<Token>>),
 }
 
 /// Its `PartialEq` covers only the first of two secrets.
@@ -165,7 +279,7 @@ fn cases() -> Vec<(Case, Option<&'static str>)> {
         first: redacted(""),
         second: ById(1, redacted("tea")),
     };
-    vec![
+    let mut cases = vec![
         (shown("tea"), CHANGED),
         (shown(""), None),
         (Case::Hidden(ById(1, redacted("tea"))), UNWRITTEN),
@@ -181,9 +295,61 @@ fn cases() -> Vec<(Case, Option<&'static str>)> {
         (Case::Tagged(ById(1, tagged(""))), None),
         (unread(true), CHANGED),
         (unread(false), None),
-        (Case::Fresh(Fresh(0, login("tea".into()))), UNWRITTEN),
+        (Case::Fresh(Fresh(0, login("tea".into()))), CHANGED),
+        (Case::Fresh(Fresh(0, login(String::new()))), None),
         (Case::FreshOnly(Fresh(0, 1)), None),
         (ticket(true), CHANGED),
+        // The reader would get another ID.
+        (ticket(false), CHANGED),
+    ];
+    cases.extend(hidden_cases());
+    cases.extend(converted_cases());
+    cases
+}
+
+/// Returns the cases in which serde reads the value from a buffer.
+fn hidden_cases() -> Vec<(Case, Option<&'static str>)> {
+    let secret = || Redacted("tea".into());
+    let direct = |secret| Method::Direct {
+        user: "sam".into(),
+        secret,
+    };
+    let by_id = |method| Case::MethodById(ById(1, method));
+    let inner = Method::Inner(Named {
+        user: 1,
+        secret: secret(),
+    });
+    let access = Access::Key { secret: secret() };
+    let sized = Method::Sized {
+        address: None,
+        size: Size { cm: 1 },
+    };
+    let known = Untagged::Known {
+        user: "sam".into(),
+        secret: secret(),
+    };
+    vec![
+        (by_id(direct(secret())), UNWRITTEN),
+        (by_id(inner), UNWRITTEN),
+        (by_id(Method::Nested { access }), UNWRITTEN),
+        (Case::Untagged(known), UNWRITTEN),
+        (Case::Method(direct(secret())), CHANGED),
+        (Case::Method(direct(Redacted::default())), None),
+        (by_id(Method::Open), None),
+        (by_id(sized), None),
+        (Case::Untagged(Untagged::Anonymous { id: 1 }), None),
+    ]
+}
+
+/// Returns the cases in which no sample changes the secret.
+fn converted_cases() -> Vec<(Case, Option<&'static str>)> {
+    let by_id = |rank| Case::RankById(ById(1, login(rank)));
+    vec![
+        (Case::Rank(login(Rank::Guest)), None),
+        (Case::Rank(login(Rank::Admin(String::new()))), CHANGED),
+        (by_id(Rank::Guest), None),
+        (by_id(Rank::Admin(())), CHANGED),
+        (Case::Token(ById(1, login(Token("tea".into())))), UNWRITTEN),
     ]
 }
 
@@ -196,6 +362,7 @@ async fn loss_is_found_without_partial_eq() {
     let other = other.start().await.unwrap();
     let [local, remote] = [&host, &other].map(|node| node.grain::<Drawer>(1));
 
+    let mut wrong = Vec::new();
     for ((stored, expected), (sent, _)) in cases().into_iter().zip(cases()) {
         let case = format!("{stored:?}");
         for outcome in [local.keep(stored).await, remote.take(sent).await] {
@@ -203,12 +370,10 @@ async fn loss_is_found_without_partial_eq() {
                 Ok(()) => expected.is_none(),
                 Err(error) => expected.is_some_and(|part| error.to_string().contains(part)),
             };
-            assert!(is_right, "{case}: {outcome:?}");
+            if !is_right {
+                wrong.push(format!("{case}: {outcome:?}"));
+            }
         }
     }
-
-    // A stored ticket would have another ID after each load.
-    remote.take(ticket(false)).await.unwrap();
-    let error = local.keep(ticket(false)).await.unwrap_err().to_string();
-    assert!(error.contains("would change"), "{error}");
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }

@@ -5,7 +5,9 @@ use serde::de::DeserializeOwned;
 
 use crate::wire::check::without_checks;
 use crate::wire::serde_info::{ReadJson, WriteJson};
-use crate::wire::{AlignedBuffer, EncodeError, NamedReader, Schema, SerdeError, SerdeProbe, Wire};
+use crate::wire::{
+    AlignedBuffer, EncodeError, NamedReader, ReadBack, Schema, SerdeError, SerdeProbe, Wire,
+};
 
 impl<T: Schema + Serialize> SerdeProbe<T> {
     /// `T` implements `Serialize`.
@@ -36,6 +38,7 @@ fn read<T: Schema + DeserializeOwned>(json: &str) -> Result<AlignedBuffer, Serde
     let value: T =
         without_checks(|| serde_path_to_error::deserialize(&mut input)).map_err(located)?;
     let mut encoded = AlignedBuffer::new();
+    encoded.read_back = ReadBack::Request;
     match value.encode_named(None, &mut encoded) {
         Ok(()) => Ok(encoded),
         Err(error) => Err(SerdeError {

@@ -1,0 +1,231 @@
+//! Finds the unwritten fields of a struct that serde reads from a buffer, as inside an untagged or internally
+//! tagged enum.
+//!
+//! Such a struct never passes its list of names to the reader. But a derived impl also accepts a field's index
+//! as its key, and names a field that is set twice. A struct that has or is a flattened field accepts no index.
+//!
+//! This reads the whole value many times, so the result is cached for each type and site.
+
+use core::hash::{Hash, Hasher};
+use std::collections::BTreeMap;
+use std::hash::DefaultHasher;
+
+use parking_lot::RwLock;
+use serde::de::{Deserializer, IntoDeserializer, Visitor};
+
+use super::compare::{Fields, Value};
+use super::complaints::{Complaints, Error};
+use super::sample::TEXTS;
+
+/// Bounds the cache of one type, because a hand-written `Serialize` can write data that looks like a tag.
+const MAX_SITES: usize = 1024;
+
+/// Ends the search if a hand-written `Deserialize` reports a duplicate for every index.
+const MAX_FIELDS: u64 = 1024;
+
+/// Identifies the structs in a value that serde writes in the same way and at the same place.
+pub(super) type SiteId = u64;
+
+/// The unwritten fields at each site of a type.
+type Sites = BTreeMap<SiteId, Vec<&'static str>>;
+
+/// Reads the value with an edit at the site, and returns what serde writes for the result.
+pub(super) type Reread<'a> = &'a dyn Fn(Option<Edit<'_>>) -> Option<Value>;
+
+/// A change of the input at one site.
+#[derive(Clone, Copy)]
+pub(super) enum Edit<'a> {
+    /// Appends an entry so many times.
+    Add(Key, &'a Value, usize),
+    Replace(&'a Value),
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Key {
+    Name(&'static str),
+    Index(u64),
+}
+
+/// The structs with one [`SiteId`].
+pub(super) struct Site {
+    /// The name of the nearest field around the structs.
+    pub(super) within: &'static str,
+    pub(super) owner: &'static str,
+    pub(super) structs: usize,
+    tag: Option<String>,
+    written: Vec<&'static str>,
+}
+
+fn tag_of(fields: &Fields) -> Option<&str> {
+    fields.named.iter().find_map(|field| match &field.value {
+        Value::Text(tag) if field.is_tag => Some(tag.as_str()),
+        _ => None,
+    })
+}
+
+impl Site {
+    pub(super) fn id(within: &str, fields: &Fields) -> SiteId {
+        let mut hasher = DefaultHasher::new();
+        (within, fields.owner, fields.variant, tag_of(fields)).hash(&mut hasher);
+        for field in &fields.named {
+            field.name.hash(&mut hasher);
+        }
+        hasher.finish()
+    }
+
+    pub(super) fn new(within: &'static str, fields: &Fields) -> Self {
+        Self {
+            within,
+            owner: fields.owner,
+            structs: 0,
+            tag: tag_of(fields).map(str::to_owned),
+            written: fields.named.iter().map(|field| field.name).collect(),
+        }
+    }
+
+    /// Returns the names of the fields that are read at this site, but never written.
+    pub(super) fn unwritten(
+        &self,
+        type_name: &'static str,
+        id: SiteId,
+        reread: Reread<'_>,
+    ) -> Vec<&'static str> {
+        static KNOWN: RwLock<BTreeMap<&str, Sites>> = RwLock::new(BTreeMap::new());
+
+        if let Some(sites) = KNOWN.read().get(type_name) {
+            match sites.get(&id) {
+                Some(names) => return names.clone(),
+                None if sites.len() >= MAX_SITES => return Vec::new(),
+                None => {}
+            }
+        }
+        // Another value of the type may be readable, so this result is not cached.
+        let Some(unedited) = reread(None) else {
+            return Vec::new();
+        };
+
+        let inputs = one_input_per_kind();
+        let is_accepted = |name, input, times| {
+            let copy = reread(Some(Edit::Add(Key::Name(name), input, times)));
+            copy.is_some_and(|copy| copy.is_same(&unedited))
+        };
+        // A name may belong to another variant of an untagged enum, in which case it can be repeated.
+        let is_field = |name| {
+            let mut inputs = inputs.iter();
+            inputs.any(|input| is_accepted(name, input, 1) && !is_accepted(name, input, 2))
+        };
+        let mut names = self.names_by_index(&inputs, reread);
+        names.sort_unstable();
+        names.dedup();
+        names.retain(|name| !self.written.contains(name) && is_field(*name));
+        if !names.is_empty() && !self.is_read_by_owner(reread) {
+            names.clear();
+        }
+
+        let mut known = KNOWN.write();
+        let sites = known.entry(type_name).or_default();
+        sites.insert(id, names.clone());
+        names
+    }
+
+    /// Returns the names that serde reports for the indexes. A field that accepts none of the inputs looks like an
+    /// index past the end of a struct with `deny_unknown_fields`, so the search ends at the second such index.
+    fn names_by_index(&self, inputs: &[Value], reread: Reread<'_>) -> Vec<&'static str> {
+        let mut names = Vec::new();
+        let mut nameless = 0;
+        for index in 0..MAX_FIELDS {
+            let known = names.len();
+            for input in inputs {
+                let mut is_read = false;
+                let complaints = Complaints::during(|| {
+                    is_read = reread(Some(Edit::Add(Key::Index(index), input, 2))).is_some();
+                });
+                let duplicates = &complaints.duplicates;
+                let is_ignored = is_read && duplicates.is_empty() && complaints.expected.is_empty();
+                if is_ignored {
+                    return names;
+                }
+                names.extend_from_slice(duplicates);
+                if duplicates.iter().any(|name| self.written.contains(name)) {
+                    break;
+                }
+            }
+            nameless += u8::from(names.len() == known);
+            if nameless == 2 {
+                break;
+            }
+        }
+        names
+    }
+
+    /// A type that is read through another one may accept more than it contains. serde names the type that it
+    /// reads when it refuses a boolean, or a list that has only the tag.
+    fn is_read_by_owner(&self, reread: Reread<'_>) -> bool {
+        let tag = Value::List(self.tag.iter().cloned().map(Value::Text).collect());
+        let complaints = Complaints::during(|| {
+            for input in [&Value::Truth(true), &tag] {
+                reread(Some(Edit::Replace(input)));
+            }
+        });
+        let expected = complaints.expected.iter();
+        let mut words = expected.flat_map(|text| text.split([' ', ':']));
+        words.any(|word| word == self.owner)
+    }
+}
+
+/// The variant of an enum with this index, if it has no data.
+fn unit_variant(index: u128) -> Value {
+    Value::Map(vec![Value::Unsigned(index), Value::Nothing])
+}
+
+/// A buffered input is read before the field's type is known, so it must already have the right kind.
+fn one_input_per_kind() -> Vec<Value> {
+    vec![
+        Value::Text("1".into()),
+        Value::Unsigned(1),
+        Value::Truth(true),
+        Value::Nothing,
+        Value::List(Vec::new()),
+        Value::Map(Vec::new()),
+        unit_variant(0),
+    ]
+}
+
+/// Returns inputs from which most types read a value other than their default.
+pub(super) fn samples() -> Vec<Value> {
+    let text = |text: &str| Value::Text(text.into());
+    let mut samples = one_input_per_kind();
+    samples.extend([
+        Value::Unsigned(2),
+        Value::Truth(false),
+        Value::List(vec![text("1")]),
+        Value::List(vec![Value::Unsigned(1)]),
+        unit_variant(1),
+    ]);
+    samples.extend(TEXTS.map(text));
+    samples
+}
+
+impl IntoDeserializer<'_, Error> for Key {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
+
+impl<'de> Deserializer<'de> for Key {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self {
+            Self::Name(name) => visitor.visit_borrowed_str(name),
+            Self::Index(index) => visitor.visit_u64(index),
+        }
+    }
+
+    serde::forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option unit
+        unit_struct newtype_struct seq tuple tuple_struct map struct enum identifier ignored_any
+    }
+}
