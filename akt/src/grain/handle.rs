@@ -228,6 +228,10 @@ impl GrainsBuilder {
         self.contracts.push(kind.add_to_lock);
         if let Some(migration) = &kind.migration {
             self.migrated.push((name, migration.types().collect()));
+            if let Err(problem) = migration.check_codecs() {
+                let problem = problem.to_string();
+                self.invalid = Some(GrainsError::MigratedCodec { name, problem });
+            }
         }
         if kind.workers > 0
             && (kind.is_strict()
@@ -544,6 +548,17 @@ pub enum GrainsError {
         name: &'static str,
         /// The name of the field.
         field: &'static str,
+    },
+    /// A codec could lose a part of a [migrated](GrainKind::migrate) field.
+    #[error(
+        "`{name}` could lose migrated state in a handoff: {problem}; migrate a `#[message]` type \
+         without a codec"
+    )]
+    MigratedCodec {
+        /// The name of the kind.
+        name: &'static str,
+        /// The type, and what its codec leaves out.
+        problem: String,
     },
     /// The node could not read a [migrated](GrainKind::migrate) field of a running node's grains.
     #[error(

@@ -483,7 +483,7 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// `state` selects a field of any message type. It is serialized after the stop hook, and
     /// restored on the new owner between the factory and the start hook. It can evolve like a
-    /// message. A part with a codec keeps only the fields that the codec writes.
+    /// message. If serde writes a part of it, the node fails to start unless serde is known to keep every field.
     ///
     /// Call this once for each field. Releases match the fields by their order, so add a new one last. A grain
     /// keeps the fields of a later release, at any depth, and takes them along in its next handoff. If its release
@@ -492,8 +492,9 @@ impl<G: Grain> GrainKind<G> {
     /// A node fails to start if its types cannot read every value of a running host's types, unless its types have
     /// run in the cluster before. That check sees neither the inside of a codec, nor the `from` type of a new version.
     ///
-    /// If the state exceeds the message size limit or cannot be deserialized, an error is logged
-    /// and the grain starts from its factory. Passivation, failures and crashes do not keep it.
+    /// If the state exceeds the message size limit, or a field cannot be serialized or deserialized, an error is
+    /// logged and the factory's value takes its place. An error is also logged if a codec changes a value, as by
+    /// rounding it. Passivation, failures and crashes do not keep the state.
     #[track_caller]
     pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {
         let migration = self.erased.migration.get_or_insert_default();

@@ -2,7 +2,7 @@
 //!
 //! Each field is sent after its length, in the order of registration. Another release may have sent more or fewer
 //! fields, or values with fields that this one does not know. An activation carries those to its next handoff, so
-//! that they outlast a rollback.
+//! that they outlast a rollback. A field that could not be encoded has no bytes.
 //!
 //! A position does not identify a field, because a later release may reuse that of a removed one. So the ID of the
 //! program that has set a value precedes its length, and only that program restores a value that another has carried.
@@ -58,11 +58,14 @@ impl Carried {
 }
 
 impl MigratedField {
-    fn encode(&self, grain: &mut dyn Any) -> Result<AlignedBuffer, EncodeError> {
+    fn encode(
+        &self,
+        grain: &mut dyn Any,
+        read_back: ReadBack,
+    ) -> Result<AlignedBuffer, EncodeError> {
         let mut value = AlignedBuffer::new();
         value.marking = Some(Marking::Optional);
-        // The grain leaves anyway, so refusing one field would only lose the others too.
-        value.read_back = ReadBack::Unchecked;
+        value.read_back = read_back;
         (self.save)(grain, &mut value)?;
         Ok(value)
     }
@@ -81,7 +84,7 @@ impl MigratedField {
 
         let mut unknown = UnknownFields::read(value, &mut |input| (self.read)(input))?;
         if let Some(unknown) = &mut unknown {
-            unknown.locate(self.encode(grain)?.as_slice());
+            unknown.locate(self.encode(grain, ReadBack::Unchecked)?.as_slice());
         }
         Ok(unknown)
     }
@@ -102,18 +105,36 @@ impl Migration {
         self.fields.iter().map(|field| field.ty)
     }
 
-    /// If it is not clear where an unknown field belongs, its value is sent without it, and `report` is called.
+    /// Fails unless the codecs are known to keep every field. A refusal in the handoff could not keep the grain
+    /// on its node.
+    pub(super) fn check_codecs(&self) -> Result<(), CodecError> {
+        let mut checks = self.types().flat_map(WireType::serde_type_checks);
+        checks.try_for_each(|check| check())
+    }
+
+    /// Saves all that it can, and calls `report` for the rest: a value that its codec changes or refuses, or an
+    /// unknown field whose place is not clear.
     pub(super) fn save(
         &self,
         grain: &mut dyn Any,
         mut carried: Carried,
         out: &mut AlignedBuffer,
         report: &dyn Fn(&dyn Display),
-    ) -> Result<(), EncodeError> {
+    ) {
         let program = self.program();
         for (position, field) in self.fields.iter().enumerate() {
             out.extend_from_slice(&program);
-            let known = field.encode(grain)?;
+            let mut known = field.encode(grain, ReadBack::Whole);
+            if let Err(error) = &known {
+                report(error);
+                // The grain leaves anyway, so a refusal would also lose the parts that the codec keeps.
+                known = field.encode(grain, ReadBack::Unchecked);
+            }
+            let Ok(known) = known else {
+                out.extend_from_slice(&0_u32.to_le_bytes());
+                continue;
+            };
+
             let mut value = known.as_slice();
             let mut merged = Vec::new();
             if let Some((_, unknown)) = carried.unknown.iter_mut().find(|it| it.0 == position) {
@@ -128,7 +149,6 @@ impl Migration {
             out.extend_from_slice(value);
         }
         out.extend_from_slice(&carried.surplus);
-        Ok(())
     }
 
     /// Restores every field that it can, and returns the first error.
@@ -152,6 +172,9 @@ impl Migration {
                 .split_at_checked(length)
                 .ok_or("the state is truncated")?;
             state = rest;
+            if value.is_empty() {
+                continue;
+            }
             if Some(*setter) != sender && *setter != program {
                 let problem = "a value that another program has set was dropped, because it may \
                     belong to a removed field";

@@ -76,6 +76,10 @@ pub trait MessageCodec<T> {
     /// Fails if the input is not a valid `T`.
     fn decode(bytes: &[u8]) -> Result<T, CodecError>;
 
+    /// Examines `T` without a value, if the codec lets a type leave fields out.
+    #[doc(hidden)]
+    const TYPE_CHECK: Option<TypeCheck> = None;
+
     /// Whether values are addresses. An address has one encoding, and decoding it has side effects.
     #[doc(hidden)]
     const IS_ADDRESS: bool = false;
@@ -87,10 +91,6 @@ pub trait MessageCodec<T> {
     /// Lets a stored value keep the fields that `decode` ignores.
     #[doc(hidden)]
     const STRUCTURE: Option<Structure> = None;
-
-    /// Examines `T` without a value, if the codec lets a type leave fields out.
-    #[doc(hidden)]
-    const TYPE_CHECK: Option<TypeCheck> = None;
 
     /// Takes the place of `check_encoded` for an address, which may not outlive its target.
     #[doc(hidden)]
@@ -375,13 +375,12 @@ fn meaning<C: MessageCodec<T>, T>(bytes: &[u8]) -> Option<Vec<u8>> {
 pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     schema.coded(T::NAME, <T::Codec as MessageCodec<T>>::NAME);
     schema.skips_data |= T::SKIPS_FIELD || <T::Codec as MessageCodec<T>>::SKIPS_VALUE;
-    schema
-        .type_checks
-        .extend(<T::Codec as MessageCodec<T>>::TYPE_CHECK);
     // The description does not say what the value contains.
     if !<T::Codec as MessageCodec<T>>::IS_ADDRESS {
         schema.note_check();
     }
+    let type_check = <T::Codec as MessageCodec<T>>::TYPE_CHECK;
+    schema.type_checks.extend(type_check);
 }
 
 /// `Schema::put` of a type with a codec.

@@ -146,14 +146,14 @@ pub struct SchemaWriter {
     deep: bool,
     /// Whether a part of the type has a custom codec.
     has_codec: bool,
+    /// One for each part that serde writes.
+    pub(super) type_checks: Vec<TypeCheck>,
     pub(super) may_show_redacted: bool,
     /// Whether a part of the type declares a check.
     pub(super) has_check: bool,
     pub(super) has_failure: bool,
     /// A codec leaves out a field that is declared to be skipped.
     pub(super) skips_data: bool,
-    /// One for each part that serde writes.
-    pub(super) type_checks: Vec<TypeCheck>,
     /// While it is set, the parts of a type are listed here instead of being described.
     outline: Option<Outline>,
 }

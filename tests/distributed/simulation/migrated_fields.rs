@@ -1,11 +1,18 @@
-//! A kind carries every field that `migrate` selects, and the schema lock lists their types.
+//! A kind carries every field that `migrate` selects, and the schema lock lists their types. A node does not start
+//! if a codec could lose a part of such a field.
 
+use std::collections::BTreeMap;
+use std::marker::PhantomData;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use akt::Node;
-use akt::grain::GrainKind;
+use akt::grain::{GrainKind, GrainsError};
+use akt::node::NodeError;
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
+use akt::wire::Wire;
+use serde::{Deserialize, Serialize};
 
 #[message]
 #[derive(Default)]
@@ -13,11 +20,17 @@ struct Window {
     samples: Vec<u64>,
 }
 
+/// The handler sets it to NaN, which JSON cannot represent.
+#[message(codec = json)]
+#[derive(Default, Serialize, Deserialize)]
+struct Ratio(f64);
+
 #[grain(key = u64, name = "Meter")]
 #[derive(Default)]
 struct Meter {
     window: Window,
     sum: u64,
+    ratio: Ratio,
 }
 
 #[handlers]
@@ -26,6 +39,7 @@ impl Meter {
     pub fn add(&mut self, sample: u64) -> (u64, u64) {
         self.window.samples.push(sample);
         self.sum += sample;
+        self.ratio.0 = f64::NAN;
         (self.window.samples.len() as u64, self.sum)
     }
 }
@@ -33,11 +47,12 @@ impl Meter {
 fn meters() -> GrainKind<Meter> {
     GrainKind::<Meter>::default()
         .migrate(|meter| &mut meter.window)
+        .migrate(|meter| &mut meter.ratio)
         .migrate(|meter| &mut meter.sum)
 }
 
 #[test]
-fn handoff_carries_both_fields() {
+fn handoff_carries_both_fields_beside_one_that_is_refused() {
     let mut sim = Simulation::new(1, 2, |_, node| node.grain_kind(meters()));
     sim.start_all();
     sim.run_on(0, async |node| {
@@ -67,4 +82,118 @@ async fn lock_lists_only_the_migrated_types() {
     let plain = lock(GrainKind::default()).await;
     assert!(!plain.contains("migrate"), "{plain}");
     assert!(!plain.contains("Window"), "{plain}");
+}
+
+/// Stands for a type of another crate that never writes its secret.
+#[derive(Serialize, Deserialize)]
+struct Login {
+    address: IpAddr,
+    #[serde(default, skip_serializing, rename = "password")]
+    _password: String,
+}
+
+/// Its first variant contains the enum.
+#[derive(Serialize, Deserialize)]
+enum Tree<T> {
+    Pair(Box<Self>, Box<Self>),
+    Empty,
+    Leaves {
+        by_name: BTreeMap<String, Option<T>>,
+    },
+}
+
+#[derive(Serialize, Deserialize)]
+struct Receipt {
+    #[serde(skip_deserializing)]
+    number: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type")]
+enum Tagged {
+    Known(Login),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Flattened {
+    #[serde(flatten)]
+    login: Login,
+}
+
+/// It reads none of akt's samples.
+#[derive(Serialize, Deserialize)]
+#[serde(try_from = "String")]
+struct Token(String);
+
+impl TryFrom<String> for Token {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, &'static str> {
+        let is_token = text.starts_with("token-");
+        is_token.then_some(Self(text)).ok_or("no token")
+    }
+}
+
+/// It has many of serde's options, but loses nothing.
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "camelCase")]
+struct Profile {
+    #[serde(alias = "ip")]
+    last_address: IpAddr,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    friends: Vec<Self>,
+    token: Option<Token>,
+    age: Duration,
+    details: serde_json::Value,
+    #[serde(skip)]
+    _cache: u8,
+    #[serde(default, skip_serializing)]
+    _marker: PhantomData<u8>,
+}
+
+#[message]
+struct WithLogins(#[message(codec = json)] Vec<Tree<Login>>);
+
+#[message]
+struct WithReceipt(#[message(via(Receipt = serde))] Receipt);
+
+#[message(codec = cbor)]
+#[derive(Serialize, Deserialize)]
+struct WithTagged(Tagged);
+
+#[message]
+struct WithFlattened(#[message(codec = json)] Flattened);
+
+#[message]
+struct WithToken(#[message(codec = json)] (Token, Login));
+
+#[message]
+struct WithProfiles(#[message(codec = json)] Tree<Profile>, serde_json::Value);
+
+/// Returns why a node that migrates an `S` does not start.
+async fn refusal<S: Wire>() -> Option<String> {
+    let kind = GrainKind::<Meter>::default().migrate::<S>(|_| unreachable!("no grain moves"));
+    match Node::builder("meters").grain_kind(kind).start().await {
+        Ok(node) => {
+            node.shutdown().await;
+            None
+        }
+        Err(NodeError::Grains(GrainsError::MigratedCodec { problem, .. })) => Some(problem),
+        Err(other) => panic!("{other}"),
+    }
+}
+
+#[tokio::test]
+async fn start_is_refused_unless_the_codecs_keep_every_field() {
+    for (refusal, expected) in [
+        (refusal::<Option<WithLogins>>().await, "keep `password`"),
+        (refusal::<WithReceipt>().await, "keep `number`"),
+        (refusal::<WithTagged>().await, "cannot tell"),
+        (refusal::<WithFlattened>().await, "cannot tell"),
+        (refusal::<WithToken>().await, "cannot tell"),
+    ] {
+        let is_right = refusal.as_ref().is_some_and(|it| it.contains(expected));
+        assert!(is_right, "{expected}: {refusal:?}");
+    }
+    assert_eq!(refusal::<WithProfiles>().await, None);
 }

@@ -110,10 +110,8 @@ impl Handoff for SlotHandoff {
         if let Some(migration) = host.kind.as_ref().and_then(|kind| kind.migration.as_ref()) {
             let mut buffer = AlignedBuffer::new();
             let report = |error: &dyn Display| migration_failed(entry, error);
-            match migration.save(state, entry.take_carried(), &mut buffer, &report) {
-                Ok(()) => entry.change_state(|state| state.fields = Some(buffer.into_bytes())),
-                Err(error) => migration_failed(entry, &error),
-            }
+            migration.save(state, entry.take_carried(), &mut buffer, &report);
+            entry.change_state(|state| state.fields = Some(buffer.into_bytes()));
         }
         if host.residents.is_kept(entry.bytes().as_slice()) {
             entry.change_state(|_| ());
