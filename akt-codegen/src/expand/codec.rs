@@ -34,7 +34,10 @@ pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
     let codec = if !codec.is_exact || !model.generics.params.is_empty() {
         ty.clone()
     } else if skips {
-        quote!(#akt::Probed<#ty, { #akt::BY_NOTHING }, true>)
+        let by = quote! {
+            if #akt::probe!(HAS_DEBUG, #ident) { #akt::BY_BLANKS } else { #akt::BY_NOTHING }
+        };
+        quote!(#akt::Probed<#ty, { #by }, true>)
     } else {
         quote!(#akt::Probed<#ty, { #akt::compared_by!(#ident) }, true>)
     };

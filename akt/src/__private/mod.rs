@@ -121,7 +121,7 @@ macro_rules! __compared_by {
         }
     };
 }
-pub use crate::wire::{BY_BOTH, BY_DEBUG, BY_EQ, BY_NOTHING};
+pub use crate::wire::{BY_BLANKS, BY_BOTH, BY_DEBUG, BY_EQ, BY_NOTHING};
 pub use __compared_by as compared_by;
 
 /// Evaluates a constant of [`CheckProbe`].

@@ -228,10 +228,6 @@ impl GrainsBuilder {
         self.contracts.push(kind.add_to_lock);
         if let Some(migration) = &kind.migration {
             self.migrated.push((name, migration.types().collect()));
-            if let Err(problem) = migration.check_codecs() {
-                let problem = problem.to_string();
-                self.invalid = Some(GrainsError::MigratedCodec { name, problem });
-            }
         }
         if kind.workers > 0
             && (kind.is_strict()
@@ -345,7 +341,8 @@ impl GrainsBuilder {
     /// data, or the [migrated](GrainKind::migrate) fields of the running nodes.
     ///
     /// The start records what it has accepted, so later starts pass without this setting. A durable
-    /// actor needs the setting until it has stored data of its own.
+    /// actor needs the setting until it has stored data of its own. A kind whose codec
+    /// [leaves out a migrated field](GrainsError::MigratedCodec) needs it on every start.
     pub fn accept_schema(mut self, name: impl Into<String>) -> Self {
         let name = name.into();
         #[cfg(feature = "persistence")]
@@ -448,6 +445,22 @@ impl GrainsBuilder {
         super::durable::hosts::start(&self.cluster, &kinds, with_home);
     }
 
+    /// Fails if a codec is known to leave out a part of a migrated field. A refusal in the handoff could not keep
+    /// the grain on its node.
+    fn check_migrated_codecs(&self) -> Result<(), GrainsError> {
+        for &(name, ref types) in &self.migrated {
+            if self.accepted.contains(name) {
+                continue;
+            }
+            let mut checks = types.iter().copied().flat_map(WireType::serde_type_checks);
+            if let Some(problem) = checks.find_map(|check| check().err()) {
+                let problem = problem.to_string();
+                return Err(GrainsError::MigratedCodec { name, problem });
+            }
+        }
+        Ok(())
+    }
+
     /// Starts the service and announces its kinds. Calls can be made at once.
     ///
     /// # Errors
@@ -455,6 +468,7 @@ impl GrainsBuilder {
     /// type.
     pub(crate) fn start(mut self) -> Result<Grains, GrainsError> {
         self.invalid.take().map_or(Ok(()), Err)?;
+        self.check_migrated_codecs()?;
         let weight = self.hosting.weight;
         if !(1..=limits::NODE_WEIGHT_MAX).contains(&weight) {
             return Err(GrainsError::InvalidWeight { weight });
@@ -552,7 +566,7 @@ pub enum GrainsError {
     /// A codec could lose a part of a [migrated](GrainKind::migrate) field.
     #[error(
         "`{name}` could lose migrated state in a handoff: {problem}; migrate a `#[message]` type \
-         without a codec"
+         without a codec, or give that state up with `accept_schema({name:?})`"
     )]
     MigratedCodec {
         /// The name of the kind.

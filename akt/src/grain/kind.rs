@@ -483,7 +483,7 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// `state` selects a field of any message type. It is serialized after the stop hook, and
     /// restored on the new owner between the factory and the start hook. It can evolve like a
-    /// message. If serde writes a part of it, the node fails to start unless serde is known to keep every field.
+    /// message. If serde writes a part of it, the node fails to start if serde is known to skip a field there.
     ///
     /// Call this once for each field. Releases match the fields by their order, so add a new one last. A grain
     /// keeps the fields of a later release, at any depth, and takes them along in its next handoff. If its release

@@ -105,13 +105,6 @@ impl Migration {
         self.fields.iter().map(|field| field.ty)
     }
 
-    /// Fails unless the codecs are known to keep every field. A refusal in the handoff could not keep the grain
-    /// on its node.
-    pub(super) fn check_codecs(&self) -> Result<(), CodecError> {
-        let mut checks = self.types().flat_map(WireType::serde_type_checks);
-        checks.try_for_each(|check| check())
-    }
-
     /// Saves all that it can, and calls `report` for the rest: a value that its codec changes or refuses, or an
     /// unknown field whose place is not clear.
     pub(super) fn save(

@@ -114,8 +114,10 @@ pub trait MessageCodec<T> {
     #[doc(hidden)]
     fn check_unchanged(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {
         Self::check_written_fields(value, encoded, made_up)?;
-        match Self::unwritten_fields(value).fields.first() {
+        let found = Self::unwritten_fields(value);
+        match found.fields.first() {
             Some(field) => Err(unwritten::<T>(Self::NAME, field.name)),
+            None if found.has_flattened => Err(incomparable::<T>(Self::NAME)),
             None => Ok(()),
         }
     }
@@ -177,7 +179,7 @@ pub trait MessageCodec<T> {
     }
 }
 
-/// Fails unless a codec is known to keep every field of a type.
+/// Fails if a codec is known to leave out a field of a type.
 pub(crate) type TypeCheck = fn() -> Result<(), CodecError>;
 
 /// The fields in a value that its codec reads, but never writes.
@@ -188,6 +190,8 @@ pub struct Unwritten {
     pub(super) fields: Vec<UnwrittenField>,
     /// The value has a part that does not reveal its fields, so there may be more.
     pub(super) is_incomplete: bool,
+    /// One such part has a `flatten` field. Unlike those of an enum, its fields cannot be searched for.
+    pub(super) has_flattened: bool,
 }
 
 /// One of the [`Unwritten`] fields.
@@ -209,8 +213,6 @@ pub struct UnwrittenField {
 pub enum FieldType {
     /// It has only one value.
     Empty,
-    /// It has no space for what it is read from, so it may read all samples as the same value.
-    Narrow,
     /// It is an enum, or serde hides it. It may read all samples as the same variant.
     MaybeEnum,
     /// Any other type.
@@ -481,7 +483,8 @@ pub(super) fn incomparable<T>(codec: &str) -> CodecError {
     let name = core::any::type_name::<T>();
     let reason = format!(
         "akt cannot tell whether the {codec} codec writes all of this `{name}`, because it uses `flatten`, \
-         `untagged` or `tag`; derive `PartialEq` or `Debug`, and name the type without a type parameter"
+         `untagged` or `tag`; derive `PartialEq` or `Debug` (`Debug` if it has a `#[serde(skip)]` field), and \
+         name the type without a type parameter"
     );
     reason.into()
 }

@@ -137,7 +137,7 @@ pub use self::{
         Arguments, BorrowedDefault, DefaultArgument, FromText, NamedError, NamedParts, NamedReader,
         NamedWriter, Part, PartWriter, Storable, part_by, part_of, stored_part_of, text,
     },
-    probed::{BY_BOTH, BY_DEBUG, BY_EQ, BY_NOTHING, Probed},
+    probed::{BY_BLANKS, BY_BOTH, BY_DEBUG, BY_EQ, BY_NOTHING, Probed},
     schema::{FieldWriter, RequiresSchema, SchemaWriter, VariantWriter},
     serde_info::{NotSerde, SerdeCode, SerdeError, SerdeProbe},
     times::{Carries, NotTime, TimeProbe},

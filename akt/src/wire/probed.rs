@@ -23,6 +23,8 @@ pub const BY_DEBUG: u8 = 1;
 pub const BY_EQ: u8 = 2;
 /// The type has `PartialEq` and `Debug`.
 pub const BY_BOTH: u8 = 3;
+/// The type has `Debug`, but also a field that is declared to be skipped, so two values are not compared as a whole.
+pub const BY_BLANKS: u8 = 4;
 
 /// What `Debug` shows for the usual defaults. A number counts only as a field, because a random ID may be an
 /// array of numbers.
@@ -63,6 +65,10 @@ pub trait Compares<T> {
 }
 
 impl<T> Compares<T> for ComparedBy<BY_NOTHING> {}
+
+impl<T: Debug> Compares<T> for ComparedBy<BY_BLANKS> {
+    const COUNT_BLANKS: Option<fn(&T) -> usize> = Some(count_blanks::<T>);
+}
 
 impl<T: Debug> Compares<T> for ComparedBy<BY_DEBUG> {
     const SHOWN_ALIKE: Option<Same<T>> = Some(is_shown_alike::<T>);
@@ -134,8 +140,7 @@ fn is_unredacted(shown: &str, field_type: FieldType) -> bool {
             && name.contains(char::is_lowercase)
             && name.chars().all(char::is_alphanumeric)
     };
-    field_type == FieldType::Narrow
-        || BLANKS.iter().any(|blank| shown.contains(blank))
+    BLANKS.iter().any(|blank| shown.contains(blank))
         || (field_type == FieldType::MaybeEnum && is_variant())
 }
 
@@ -282,10 +287,10 @@ where
         }
 
         // `Debug` also shows the caches that serde skips, so it is asked only if serde cannot tell.
-        if !found.is_incomplete {
+        if !found.is_incomplete || (BY == BY_BLANKS && !found.has_flattened) {
             return Ok(());
         }
-        if BY == BY_NOTHING && !HAS_SCHEMA {
+        if BY == BY_NOTHING && (found.has_flattened || !HAS_SCHEMA) {
             return Err(incomparable::<T>(C::NAME));
         }
         let differs = BY == BY_DEBUG && ComparedBy::<BY>::differs(value, read_back);

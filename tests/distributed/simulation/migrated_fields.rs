@@ -1,5 +1,5 @@
 //! A kind carries every field that `migrate` selects, and the schema lock lists their types. A node does not start
-//! if a codec could lose a part of such a field.
+//! if a codec is known to lose a part of such a field.
 
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
@@ -111,13 +111,13 @@ struct Receipt {
 #[derive(Serialize, Deserialize)]
 #[serde(tag = "type")]
 enum Tagged {
-    Known(Login),
+    Known { id: u64 },
 }
 
 #[derive(Serialize, Deserialize)]
 struct Flattened {
     #[serde(flatten)]
-    login: Login,
+    counts: BTreeMap<String, u64>,
 }
 
 /// It reads none of akt's samples.
@@ -165,7 +165,7 @@ struct WithTagged(Tagged);
 struct WithFlattened(#[message(codec = json)] Flattened);
 
 #[message]
-struct WithToken(#[message(codec = json)] (Token, Login));
+struct WithToken(#[message(codec = json)] (Token, u64));
 
 #[message]
 struct WithProfiles(#[message(codec = json)] Tree<Profile>, serde_json::Value);
@@ -184,16 +184,25 @@ async fn refusal<S: Wire>() -> Option<String> {
 }
 
 #[tokio::test]
-async fn start_is_refused_unless_the_codecs_keep_every_field() {
+async fn start_is_refused_only_if_a_codec_skips_a_field() {
     for (refusal, expected) in [
         (refusal::<Option<WithLogins>>().await, "keep `password`"),
         (refusal::<WithReceipt>().await, "keep `number`"),
-        (refusal::<WithTagged>().await, "cannot tell"),
-        (refusal::<WithFlattened>().await, "cannot tell"),
-        (refusal::<WithToken>().await, "cannot tell"),
     ] {
         let is_right = refusal.as_ref().is_some_and(|it| it.contains(expected));
         assert!(is_right, "{expected}: {refusal:?}");
     }
     assert_eq!(refusal::<WithProfiles>().await, None);
+    assert_eq!(refusal::<WithTagged>().await, None);
+    assert_eq!(refusal::<WithFlattened>().await, None);
+    assert_eq!(refusal::<WithToken>().await, None);
+}
+
+#[tokio::test]
+async fn accepted_kind_starts_although_its_codec_skips_a_field() {
+    let kind =
+        GrainKind::<Meter>::default().migrate::<WithReceipt>(|_| unreachable!("no grain moves"));
+    let node = Node::builder("meters").grain_kind(kind);
+    let node = node.accept_schema("Meter").start().await;
+    node.expect("the kind is accepted").shutdown().await;
 }

@@ -27,7 +27,7 @@ impl FromStr for Size {
     }
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct Login {
     roles: HashMap<String, u8>,
     #[serde(default, skip_serializing)]
@@ -35,7 +35,7 @@ struct Login {
     password: String,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct Flat {
     #[serde(flatten)]
     login: Login,
@@ -54,20 +54,35 @@ enum Tagged {
 }
 
 /// It has neither `PartialEq` nor `Debug`.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct Opaque<T> {
     #[serde(flatten)]
     inner: T,
 }
 
 /// It has neither of them too, but serde lists its fields.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 struct Plain {
     count: u8,
 }
 
+#[message(codec = json)]
+#[derive(Clone, Serialize, Deserialize)]
+struct Account(Flat);
+
+#[message(codec = json)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct CachedAccount {
+    account: Flat,
+    #[serde(skip)]
+    _cache: u8,
+}
+
 #[message]
+#[derive(Clone)]
 enum Unshown {
+    Account(Account),
+    CachedAccount(CachedAccount),
     Opaque(#[message(codec = json)] Opaque<Login>),
     Plain(#[message(codec = json)] Plain),
 }
@@ -148,8 +163,21 @@ async fn write_is_refused_only_if_a_part_is_lost() {
     let opaque = Unshown::Opaque(Opaque {
         inner: login("tea"),
     });
-    let error = shelf.put_unshown(opaque).await.unwrap_err().to_string();
-    assert!(error.contains("derive `PartialEq` or `Debug`"), "{error}");
+    let flat = |password: &str| Flat {
+        login: login(password),
+    };
+    for value in [opaque, Unshown::Account(Account(flat("tea")))] {
+        let error = shelf.put_unshown(value).await.unwrap_err().to_string();
+        assert!(error.contains("derive `PartialEq` or `Debug`"), "{error}");
+    }
+    for password in ["", "tea"] {
+        let value = Unshown::CachedAccount(CachedAccount {
+            account: flat(password),
+            _cache: 0,
+        });
+        let result = shelf.put_unshown(value).await;
+        assert_eq!(result.is_ok(), password.is_empty(), "{result:?}");
+    }
     assert_eq!(
         shelf.put_unshown(Unshown::Plain(Plain { count: 1 })).await,
         Ok(())

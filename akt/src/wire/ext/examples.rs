@@ -1,4 +1,4 @@
-//! Makes up values of a serde type that together contain each of its structs and variants.
+//! Makes up values of a serde type that together contain as many of its structs and variants as possible.
 //!
 //! A value is read from an input that chooses whatever the type leaves open: a variant, or whether an option or a
 //! collection has an element. A script fixes the first choices of one attempt, and the others take their defaults.
@@ -40,7 +40,6 @@ struct Choice {
 struct Attempt {
     script: Vec<usize>,
     choices: Vec<Choice>,
-    entered: BTreeSet<Owner>,
     /// The enums that are being read with their default variant.
     open_enums: Vec<&'static str>,
     /// A default has advanced, so another attempt may succeed.
@@ -51,25 +50,16 @@ struct Attempt {
 struct Search {
     attempt: Attempt,
     defaults: BTreeMap<Place, usize>,
-    /// serde reads a part from a buffer, and does not say what it expects there.
-    has_hidden_part: bool,
 }
 
-/// Returns `None` if a struct or variant of the type is in none of the values that can be made up.
-pub(super) fn examples<T: DeserializeOwned>() -> Option<Vec<T>> {
+/// No example has a part that serde reads from a buffer, or that accepts no sample.
+pub(super) fn examples<T: DeserializeOwned>() -> Vec<T> {
     let mut search = Search::default();
     let mut scripts = vec![Vec::new()];
     let mut tried = BTreeSet::new();
-    let mut entered = BTreeSet::new();
-    let mut completed = BTreeSet::new();
     let mut examples = Vec::new();
     while let Some(script) = scripts.pop() {
-        let example = search.read::<T>(&script);
-        entered.extend(search.attempt.entered.iter().copied());
-        if let Some(example) = example {
-            completed.append(&mut search.attempt.entered);
-            examples.push(example);
-        }
+        examples.extend(search.read::<T>(&script));
 
         let choices = &search.attempt.choices;
         tried.extend(choices.iter().map(|it| (it.type_name, it.chosen)));
@@ -83,7 +73,7 @@ pub(super) fn examples<T: DeserializeOwned>() -> Option<Vec<T>> {
             earlier.push(choice.chosen);
         }
     }
-    (!search.has_hidden_part && entered == completed).then_some(examples)
+    examples
 }
 
 impl Search {
@@ -147,25 +137,21 @@ impl Search {
     }
 
     fn parts(&mut self, owner: Owner, count: usize) -> Parts<'_> {
-        if count > 0 {
-            self.attempt.entered.insert(owner);
-        }
         Parts {
             search: self,
             owner,
             positions: 0..count,
         }
     }
+}
 
-    /// Fails for the visitors with which serde buffers an enum, or reads a struct without listing its fields.
-    fn refuse_hidden<V>(&mut self) -> Result<(), Error> {
-        let visitor = type_name::<V>();
-        if visitor.contains("ContentVisitor") || visitor.contains("__Visitor") {
-            self.has_hidden_part = true;
-            return Err(Error);
-        }
-        Ok(())
+/// Fails for the visitors with which serde buffers an enum, or reads a struct without listing its fields.
+fn refuse_hidden<V>() -> Result<(), Error> {
+    let visitor = type_name::<V>();
+    if visitor.contains("ContentVisitor") || visitor.contains("__Visitor") {
+        return Err(Error);
     }
+    Ok(())
 }
 
 struct Input<'a> {
@@ -186,7 +172,7 @@ impl<'de> Deserializer<'de> for Input<'_> {
     type Error = Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.search.refuse_hidden::<V>()?;
+        refuse_hidden::<V>()?;
         visitor.visit_str(self.text)
     }
 
@@ -234,7 +220,7 @@ impl<'de> Deserializer<'de> for Input<'_> {
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        self.search.refuse_hidden::<V>()?;
+        refuse_hidden::<V>()?;
         let length = self.search.choose_length::<V::Value>();
         visitor.visit_map(self.search.parts((type_name::<V::Value>(), ""), 2 * length))
     }

@@ -104,7 +104,7 @@ impl Site {
             return Vec::new();
         };
 
-        let inputs = one_input_per_kind();
+        let inputs = samples();
         let is_accepted = |name, input, times| {
             let copy = reread(Some(Edit::Add(Key::Name(name), input, times)));
             copy.is_some_and(|copy| copy.is_same(&unedited))

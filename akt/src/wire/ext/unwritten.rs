@@ -9,7 +9,7 @@
 use core::any::type_name;
 use core::cell::RefCell;
 use core::iter::{once, repeat_n};
-use core::mem::{Discriminant, discriminant, needs_drop};
+use core::mem::{Discriminant, discriminant};
 use std::collections::BTreeMap;
 
 use serde::Serialize;
@@ -92,39 +92,31 @@ pub(super) fn field_type<T: Serialize + DeserializeOwned>(
     };
     let notes = RefCell::default();
     let change = Change::Supply(field, Sample::WITHOUT_TEXT);
-    let needs_text = read::<T>(value, &notes, Some(change)).is_none();
+    drop(read::<T>(value, &notes, Some(change)));
     match notes.into_inner().supplied {
         Some(Layout { bytes: 0, .. }) => FieldType::Empty,
-        Some(layout) if !layout.owns_memory && (needs_text || layout.bytes == 1) => {
-            FieldType::Narrow
-        }
         Some(layout) if layout.is_enum => FieldType::MaybeEnum,
         _ => FieldType::Other,
     }
 }
 
-/// Fails unless serde both writes and reads each field of each struct and variant in a `T`.
+/// Fails if serde does not both write and read a field in the examples of a `T`. The parts that no example has
+/// are left to the comparison of each value.
 pub(super) fn check_type<C: MessageCodec<T>, T: Serialize + DeserializeOwned>()
 -> Result<(), CodecError> {
     let codec = C::NAME;
     let name = type_name::<T>();
-    let unknown = || {
-        format!(
-            "akt cannot tell whether the {codec} codec keeps all of a `{name}`, because it uses \
-             `flatten`, `untagged` or `tag`, or accepts no sample value"
-        )
-    };
-    for example in examples::<T>().ok_or_else(unknown)? {
+    for example in examples::<T>() {
+        let Ok(written) = to_value(&example) else {
+            continue;
+        };
         let notes = RefCell::default();
-        let is_readable = read::<T>(&to_value(&example)?, &notes, None).is_some();
+        drop(read::<T>(&written, &notes, None));
         let Notes { found, unread, .. } = notes.into_inner();
         let mut unwritten = found.fields.into_iter();
         let unwritten = unwritten.find(|field| field_type(&example, *field) != FieldType::Empty);
         if let Some(field) = unwritten.map(|field| field.name).or(unread) {
             return Err(format!("the {codec} codec does not keep `{field}` in a `{name}`").into());
-        }
-        if !is_readable {
-            return Err(unknown().into());
         }
     }
     Ok(())
@@ -159,7 +151,6 @@ struct Notes {
 
 struct Layout {
     bytes: usize,
-    owns_memory: bool,
     is_enum: bool,
 }
 
@@ -283,7 +274,9 @@ impl<'a> Deserializer<'a> for Reader<'a> {
 
     fn deserialize_any<V: Visitor<'a>>(self, visitor: V) -> Result<V::Value, Error> {
         if matches!(self.value, Value::Flattened(_) | Value::Fields(_)) {
-            self.notes.borrow_mut().found.is_incomplete = true;
+            let mut notes = self.notes.borrow_mut();
+            notes.found.is_incomplete = true;
+            notes.found.has_flattened |= matches!(self.value, Value::Flattened(_));
         }
         match self.value {
             Value::Nothing => visitor.visit_unit(),
@@ -485,9 +478,9 @@ impl<'a, M: de::MapAccess<'a, Error = Error>> de::MapAccess<'a> for FieldReader<
             Some(sample) => {
                 self.reader.notes.borrow_mut().supplied = Some(Layout {
                     bytes: size_of::<S::Value>(),
-                    owns_memory: needs_drop::<S::Value>(),
-                    // Any other type has a discriminant of one byte.
-                    is_enum: size_of::<Discriminant<S::Value>>() > 1,
+                    // Any other type has a discriminant of one byte. `Option` and `IpAddr` tell samples apart.
+                    is_enum: size_of::<Discriminant<S::Value>>() > 1
+                        && !type_name::<S::Value>().starts_with("core::"),
                 });
                 seed.deserialize(sample)
             }

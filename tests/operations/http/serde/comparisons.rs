@@ -197,6 +197,20 @@ impl Debug for Token {
     }
 }
 
+/// Its `Debug` hides a secret that owns no memory.
+#[derive(Serialize, Deserialize)]
+pub struct Pin {
+    #[serde(default, skip_serializing, rename = "secret")]
+    _secret: u8,
+}
+
+impl Debug for Pin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut shown = f.debug_struct("Pin");
+        shown.field("secret", &"<redacted>").finish()
+    }
+}
+
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Role {
     #[serde(skip_deserializing)]
@@ -236,6 +250,7 @@ pub enum Case {
     RankById(#[message(codec = json)] ById<Login<Rank<()>>>),
     Rank(#[message(codec = json)] Login<Rank<String>>),
     Token(#[message(codec = json)] ById<Login<Token>>),
+    Pin(#[message(codec = json)] Pin),
 }
 
 /// Its `PartialEq` covers only the first of two secrets.
@@ -291,6 +306,7 @@ fn cases() -> Vec<(Case, Option<&'static str>)> {
         (parsed(Some([127, 0, 0, 1].into())), CHANGED),
         (parsed(None), None),
         (Case::Marker(login(())), None),
+        (Case::Pin(Pin { _secret: 7 }), UNWRITTEN),
         (Case::Tagged(ById(1, tagged("tea"))), CHANGED),
         (Case::Tagged(ById(1, tagged(""))), None),
         (unread(true), CHANGED),
