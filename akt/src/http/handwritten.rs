@@ -46,7 +46,8 @@ impl Api {
     /// A task that the route spawns has no privileges, unless you wrap its future in [`Caller::scope`].
     ///
     /// If the request has an `Idempotency-Key`, the route's transactions and its calls that can change a durable grain
-    /// get keys that are derived from it, unless they have their own. So a repeated request has one effect. A route that
+    /// get keys that are derived from it, unless they have their own. A durable actor refuses the repeat of any other call
+    /// that is made for the request, such as that of a spawned task. So a repeated request has one effect. A route that
     /// fails with 503 after a call that may have taken effect responds with 504 `outcome-unknown` instead.
     ///
     /// The whole body is read before the handler runs, within the [`body_limit`](Self::body_limit). A handler
@@ -133,7 +134,7 @@ impl Handwritten {
             path: Arc::clone(&self.path),
             audience: self.audience,
         };
-        let handler: MethodRouter<S> = self.handler.with_state(service.api.system.clone());
+        let handler: MethodRouter<S> = self.handler.with_state(service.api.system.for_routes());
         router.route(&self.path, handler.layer(from_fn_with_state(guard, handle)))
     }
 }

@@ -157,6 +157,7 @@ pub(super) fn idempotency_key(
         text: scoped_key(key, caller).into(),
         alias: unquoted.map(|key| scoped_key(key, caller).into()),
         request_hash: None,
+        attempt: None,
     }))
 }
 

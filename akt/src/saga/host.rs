@@ -294,7 +294,7 @@ impl<S: Saga> Host<S> {
         waiters.push(reply);
     }
 
-    #[handler]
+    #[handler(idempotent)]
     pub async fn result_existing(&self, reply: Reply<State>, ctx: &mut Ctx<Self>) {
         if self.is_started() || is_start_waiting(&ctx.entity()).await {
             self.result(reply);

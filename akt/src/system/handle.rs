@@ -4,6 +4,8 @@ use std::any::{Any, TypeId};
 use std::fmt;
 use std::sync::Arc;
 
+#[cfg(feature = "cluster")]
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::services::{HomeServices, Services};
 use crate::actor::{
     Actor, ActorPath, AnyRef, Ctx, DeadLetter, Facet, Factory, Once, Spawn, SpawnOf, WireNameTaken,
@@ -39,6 +41,8 @@ pub struct ActorSystem {
     pub(super) core: Arc<Core>,
     /// The default `Home` for actors.
     home: Arc<Home>,
+    #[cfg(feature = "cluster")]
+    request: RequestLink,
 }
 
 impl ActorSystem {
@@ -57,7 +61,28 @@ impl ActorSystem {
 
     pub(super) fn from_core(core: Arc<Core>) -> Self {
         let home = core.home();
-        Self { core, home }
+        Self {
+            core,
+            home,
+            #[cfg(feature = "cluster")]
+            request: RequestLink::default(),
+        }
+    }
+
+    /// Returns the handle that hand-written routes extract, which keeps their request in the tasks that they spawn.
+    #[cfg(feature = "http")]
+    pub(crate) fn for_routes(&self) -> Self {
+        Self {
+            request: RequestLink::of_route_state(),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the link of a reference to a grain that is made now.
+    #[cfg(feature = "cluster")]
+    #[inline]
+    pub(crate) fn request_link(&self) -> RequestLink {
+        self.request.for_reference()
     }
 
     /// Returns the system's name.

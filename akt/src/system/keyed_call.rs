@@ -26,19 +26,21 @@ pub(crate) fn serialize<P: WireProtocol>(
         let fault = SendFault::NotRemote;
         return Err(Unsent { fault, message });
     }
-    let mut loopback = Loopback::new(Encoding::Named).allow_private(true);
+    let encode = || {
+        let mut loopback = Loopback::new(Encoding::Named).allow_private(true);
+        message.encode(&mut loopback)?;
+        let mut call = loopback.into_call().with_origin(Origin::current());
+        let key = key_of(&mut call);
+        call.set_kind(CallKind::Keyed(Box::new(key)));
+        Ok(P::from_inbound(Box::new(call)))
+    };
     match home.and_then(|home| ActorSystem::of_services(HomeServices::of(&home).as_any())) {
-        Some(system) => system.enter(|| message.encode(&mut loopback))?,
-        None => message.encode(&mut loopback)?,
+        Some(system) => system.enter(encode),
+        None => encode(),
     }
-    let mut call = loopback.into_call().with_origin(Origin::current());
-    let key = key_of(&mut call);
-    call.set_kind(CallKind::Keyed(Box::new(key)));
-    Ok(P::from_inbound(Box::new(call)))
 }
 
-/// Gives a call to the durable grain `target` a key, if it is made for a request to a hand-written route that has one.
-/// It refuses a call that needs a key and cannot have one.
+/// Gives a call to the durable grain `target` a key, if a hand-written route makes it for a request that has one.
 #[cfg(feature = "remote")]
 #[inline]
 pub(crate) fn with_request_key<P: WireProtocol>(
@@ -48,53 +50,37 @@ pub(crate) fn with_request_key<P: WireProtocol>(
     use crate::actor::call::ask_log::{Effect, Fate, LoggedAsk};
     use crate::actor::call::request_keys::RequestScope;
     use crate::actor::refs::address::Address;
+    use crate::actor::step::methods::MethodTable;
 
-    let Some(request) = crate::actor::call::message_context::request_scope() else {
+    let request = crate::actor::call::message_context::request_scope();
+    let Some(RequestScope::Route { log, keys }) = request.as_deref() else {
         return Ok(message);
     };
-    // A protocol does not say whether a method writes. One that returns a stream is taken for a read.
-    let reads = message.only_reads() && (!P::DECLARED || message.replies_with_stream());
-    if message.is_special() || reads {
+    // A protocol does not say whether a method writes, so the grain drops the key of one that does not.
+    if message.is_special() || (message.only_reads() && !P::DECLARED) {
         return Ok(message);
     }
     // An ask logs itself, with its outcome.
-    if let RequestScope::Route { log, .. } = &*request
-        && !message.is_ask()
-    {
+    if !message.is_ask() {
         LoggedAsk::new(Arc::clone(log), message.method(), Effect::Always).end(Fate::Handled);
     }
 
-    let needs_key = request.attempt().is_some() && !message.is_idempotent();
-    let (true, Some(Address::Grain { kind, key })) = (needs_key, target.address()) else {
+    // The grain takes a call whose reply it cannot store for a relayed one.
+    if message.is_idempotent() || message.is_local_only() || message.replies_with_stream() {
+        return Ok(message);
+    }
+    let (Some(keys), Some(Address::Grain { kind, key })) = (keys, target.address()) else {
         return Ok(message);
     };
-    if message.is_local_only() || message.replies_with_stream() {
-        let fault = cannot_have_key(message.method());
-        return Err(Unsent { fault, message });
-    }
 
     let callee = (Some((kind, key)), message.method());
     let home = target.home().and_then(|home| home.downcast().ok());
-    match &*request {
-        RequestScope::Route { keys: None, .. } => Ok(message),
-        RequestScope::Route {
-            keys: Some(keys), ..
-        } => serialize(message, home, |call| match call.sink {
-            Some(_) => keys.for_ask(callee, call.body.clone()),
-            None => keys.for_tell(callee, &call.body),
-        }),
-        RequestScope::Relayed(attempt) => serialize(message, home, |_| attempt.relayed_key()),
-    }
-}
-
-#[cfg(feature = "remote")]
-#[cold]
-fn cannot_have_key(method: &str) -> SendFault {
-    use crate::actor::{StoreError, StoreErrorKind};
-
-    let detail = format!(
-        "`{method}` is `local` or returns a stream, so it cannot use the HTTP request's idempotency key, and a retry \
-         would repeat it; mark it `idempotent`, or make its change in another handler"
-    );
-    SendFault::Store(StoreError::new(StoreErrorKind::Rejected, detail))
+    serialize(message, home, |call| {
+        let canonical = MethodTable::of::<P>().canonical(call.method, &call.body);
+        let arguments = canonical.map_or_else(|| call.body.clone(), |it| it.unordered);
+        match call.sink {
+            Some(_) => keys.for_ask(callee, &arguments),
+            None => keys.for_tell(callee, &arguments),
+        }
+    })
 }

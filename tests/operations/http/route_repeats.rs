@@ -1,7 +1,10 @@
 //! Repeated requests to hand-written routes, whose calls take effect once or are refused.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use akt::actor::AskFault;
-use akt::http::{Api, Json, Problem};
+use akt::http::{Api, Json, Problem, as_service};
 use akt::prelude::*;
 use akt_tests::support::Wait;
 use axum::extract::{Path, State};
@@ -9,20 +12,25 @@ use axum::http::HeaderMap;
 use axum::routing::post;
 use futures_util::future::join_all;
 use serde_json::json;
+use tokio::runtime::Runtime;
 
 use crate::admin::http::{Response, eventually};
-use crate::http::client::problem;
+use crate::http::client::{JSON, problem};
 use crate::http::fixtures::{Server, bare, member, runtime};
 
 #[protocol(remote)]
 pub trait Sink {
     fn add(&self, item: u32);
+    fn size(&self) -> u32;
 }
 
-#[grain(key = String, name = "Basket", durable, states(Open, Sealed))]
+/// Its keys never expire, because a golden file holds some.
+#[grain(key = String, name = "Basket", durable(idempotency_max_age = "forever"), states(Open, Sealed))]
 #[derive(Default)]
 pub struct Basket {
     items: Vec<u32>,
+    /// The item whose supplier has an outage.
+    missing: u32,
 }
 
 #[handlers(Sink)]
@@ -30,6 +38,25 @@ impl Basket {
     #[handler]
     pub fn add(&mut self, item: u32) {
         self.items.push(item);
+    }
+
+    #[handler]
+    pub fn size(&self) -> u32 {
+        self.items.iter().sum()
+    }
+
+    #[handler]
+    pub fn set_missing(&mut self, item: u32) {
+        self.missing = item;
+    }
+
+    #[handler]
+    pub fn order(&mut self, item: u32) -> Result<(), AskFault> {
+        if item == self.missing {
+            return Err(AskFault::Unavailable("the supplier is down".into()));
+        }
+        self.items.push(item);
+        Ok(())
     }
 
     #[handler(local)]
@@ -70,6 +97,11 @@ impl Clerk {
     }
 
     #[handler]
+    pub fn size(&self) -> u32 {
+        self.count
+    }
+
+    #[handler]
     pub async fn fill(&mut self, basket: String, ctx: &Ctx<Self>) -> Result<(), AskFault> {
         let basket = ctx.grain::<Basket>(basket);
         basket.add(1).await?;
@@ -96,9 +128,57 @@ impl Porter {
     }
 
     #[handler]
+    fn fill_later(&mut self, basket: BasketRef, reply: Reply<()>, ctx: &mut Ctx<Self>) {
+        ctx.timer("fill").run_once(Duration::ZERO, move |_, _| {
+            basket.add(1).tell().unwrap();
+            reply.ok(());
+        });
+    }
+
+    /// Returns whether both of its transactions are committed.
+    #[handler]
+    async fn transact(&mut self, basket: BasketRef, ctx: &Ctx<Self>) -> bool {
+        let transact = || ctx.system().transaction(vec![basket.add(1)]);
+        transact().await.is_ok() && transact().await.is_ok()
+    }
+
+    #[handler]
+    async fn order(&mut self, basket: BasketRef) -> Result<(), AskFault> {
+        basket
+            .order(1)
+            .await
+            .map_err(|_| AskFault::Unavailable("no order".into()))
+    }
+
+    #[handler]
+    async fn weigh(&mut self, sink: SinkRef) -> Result<u32, AskFault> {
+        sink.size().await
+    }
+
+    #[handler]
     async fn seal_twice(&mut self, basket: BasketRef) {
         let _ = basket.seal().await;
         let _ = basket.seal().await;
+    }
+}
+
+/// A durable actor that is not a grain, and whose calls cannot be serialized.
+#[actor(name = "Till", durable)]
+#[derive(Default)]
+struct Till {
+    sales: u32,
+}
+
+#[handlers]
+impl Till {
+    #[handler]
+    fn sell(&mut self) {
+        self.sales += 1;
+    }
+
+    #[handler]
+    fn sales(&self) -> u32 {
+        self.sales
     }
 }
 
@@ -111,7 +191,6 @@ async fn add(
     let basket = system.grain::<Basket>(name.clone());
     let items = headers["items"].as_bytes().iter();
     let items: Vec<_> = items.map(|digit| u32::from(digit - b'0')).collect();
-    let clerk = system.grain::<Clerk>(1);
     match way.as_str() {
         "in-turn" => {
             for item in items.iter().take_while(|item| **item != 0) {
@@ -123,30 +202,102 @@ async fn add(
             let replies = join_all(asks.map(|item| basket.add(*item).into_future())).await;
             replies.into_iter().collect::<Result<(), _>>()?;
         }
+        "orders" => {
+            let asks = items.iter().map(|item| basket.order(*item).into_future());
+            if let Some(error) = join_all(asks).await.into_iter().find_map(Result::err) {
+                return Err(error.into());
+            }
+        }
+        "transactions" => {
+            let mut first_error = None;
+            for item in &items {
+                // Each has another coordinator, which is the first grain in the order of keys.
+                let first = system.grain::<Basket>(item.to_string());
+                let calls = (first.items(), basket.order(*item));
+                first_error = first_error.or(system.transaction(calls).await.err());
+            }
+            first_error.map_or(Ok(()), Err)?;
+        }
         "tell" => basket.add(1).tell().unwrap(),
         "transaction" => drop(system.transaction(vec![basket.add(1)]).await?),
         "read" => drop(basket.items().await?),
         "local" => basket.add_locally(1).await?,
-        "reader" => {
-            let reader = system.grain::<Basket>("go-between".into());
-            reader.pass_on(name).await?;
+        "till" => system.find::<Till>("till").unwrap().sell().await?,
+        "schedule" => {
+            let period = Duration::from_millis(1);
+            let scheduler = system.scheduler();
+            scheduler
+                .every(period, &basket, |it| it.add(2))
+                .start()
+                .unwrap();
         }
-        "actor" => system.spawn(Porter).await.unwrap().fill(basket).await?,
-        "seal" => {
-            let porter = system.spawn(Porter).await.unwrap();
-            porter.seal_twice(basket).await?;
-        }
-        "grain" => clerk.fill(name).await?,
-        _ => {
-            let (durable, other) = clerk.sinks(name).await?;
-            durable.add(1).await?;
-            other.add(1).await?;
-        }
+        way if way.starts_with("task") => in_task(system, way, name, items[0]).await?,
+        way => relay(&system, way, name).await?,
     }
     if items.contains(&0) {
         return Err(Problem::unavailable());
     }
     Ok(Json(()))
+}
+
+/// Each task gets only one thing from its route.
+async fn in_task(system: ActorSystem, way: &str, name: String, item: u32) -> Result<(), Problem> {
+    let basket = system.grain::<Basket>(name.clone());
+    let task = match way {
+        "task-reference" => tokio::spawn(async move { Ok(basket.add(1).await?) }),
+        "task-system" => {
+            tokio::spawn(async move { Ok(system.grain::<Basket>(name).add(1).await?) })
+        }
+        "task-scope" => {
+            let till = system.find::<Till>("till").unwrap();
+            tokio::spawn(as_service(async move { Ok(till.sell().await?) }))
+        }
+        "task-transaction" => tokio::spawn(async move {
+            system.transaction(vec![basket.add(1)]).await?;
+            Ok(())
+        }),
+        _ => tokio::spawn(async move {
+            let key = item.to_string();
+            basket.add(1).idempotency_key(&key).await?;
+            let first = system.grain::<Basket>(String::new());
+            let calls = (first.add(1), basket.add(1));
+            system.transaction(calls).idempotency_key(key).await?;
+            Ok(())
+        }),
+    };
+    task.await.unwrap()
+}
+
+async fn relay(system: &ActorSystem, way: &str, name: String) -> Result<(), Problem> {
+    let basket = system.grain::<Basket>(name.clone());
+    let clerk = system.grain::<Clerk>(1);
+    let porter = system.spawn(Porter).await.unwrap();
+    match way {
+        "reader" => {
+            let reader = system.grain::<Basket>("go-between".into());
+            reader.pass_on(name).await?;
+        }
+        "actor" => porter.fill(basket).await?,
+        "actor-timer" => porter.fill_later(basket).await?,
+        "actor-order" => porter.order(basket).await?,
+        "actor-transaction" => {
+            if !porter.transact(basket).await? {
+                return Err(Problem::not_found());
+            }
+        }
+        "seal" => porter.seal_twice(basket).await?,
+        "grain" => clerk.fill(name).await?,
+        _ => {
+            let (durable, other) = clerk.sinks(name).await?;
+            durable.add(1).await?;
+            other.add(1).await?;
+            // Neither read may get a stored reply or a refusal.
+            let size: u32 = basket.items().await?.iter().sum();
+            assert_eq!(durable.size().await?, size);
+            assert_eq!(porter.weigh(durable).await?, size);
+        }
+    }
+    Ok(())
 }
 
 fn send(server: &Server, path: &str, items: &str, key: Option<&str>) -> Response {
@@ -161,15 +312,28 @@ fn items(server: &Server, name: &str) -> Vec<u32> {
     server.runtime.wait(async { basket.items().await }).unwrap()
 }
 
-fn start() -> (Server, akt::Node) {
-    let runtime = runtime();
-    let node = member(bare().grain::<Basket>(), None);
-    let node = runtime.wait(node.start()).unwrap();
+fn set_missing(server: &Server, name: &str, item: u32) {
+    let basket = server.system.grain::<Basket>(name.into());
+    let set = async { basket.set_missing(item).await };
+    server.runtime.wait(set).unwrap();
+}
+
+fn serve(runtime: &Arc<Runtime>, node: &akt::Node) -> Server {
     let api = Api::new(node.system()).route("/add/{way}/{name}", post(add));
-    (
-        Server::start(&runtime, node.system(), 0, api.public()),
-        node,
-    )
+    Server::start(runtime, node.system(), 0, api.public())
+}
+
+fn start_on(store: &str) -> (Server, akt::Node) {
+    let runtime = runtime();
+    let node = member(bare().store(store).grain::<Basket>(), None);
+    let node = runtime.wait(node.start()).unwrap();
+    let till = async { node.system().spawn_with(Till::default).name("till").await };
+    runtime.wait(till).unwrap();
+    (serve(&runtime, &node), node)
+}
+
+fn start() -> (Server, akt::Node) {
+    start_on("memory:")
 }
 
 #[test]
@@ -202,33 +366,176 @@ fn retry_with_other_calls_is_refused() {
 }
 
 #[test]
+fn retry_makes_up_for_a_failed_call_only_in_the_same_order() {
+    let (server, _node) = start();
+    let cases: [(&str, u32, &str, u16, &[u32]); 7] = [
+        ("12", 1, "12", 204, &[2, 1]),
+        ("123", 2, "1234", 204, &[1, 3, 2, 4]),
+        ("12", 2, "13", 204, &[1, 3]),
+        // Nothing was handled, so there is nothing to repeat.
+        ("1", 1, "23", 204, &[2, 3]),
+        ("12", 1, "21", 409, &[2]),
+        ("12", 1, "32", 409, &[2]),
+        ("123", 2, "132", 409, &[1, 3]),
+    ];
+    for way in ["orders", "transactions"] {
+        for (first, missing, retry, status, expected) in cases {
+            let name = format!("{way}-{first}-{retry}");
+            let path = format!("{way}/{name}");
+            set_missing(&server, &name, missing);
+            assert!(
+                send(&server, &path, first, Some(&name)).status > 500,
+                "{name}"
+            );
+
+            set_missing(&server, &name, 0);
+            for _ in 0..2 {
+                let response = send(&server, &path, retry, Some(&name));
+                assert_eq!(response.status, status, "{name}");
+                assert_eq!(items(&server, &name), expected, "{name}");
+            }
+        }
+    }
+}
+
+#[test]
 fn retry_doubles_no_effect_however_the_route_reaches_the_grain() {
     let (server, node) = start();
     let other = member(bare().grain::<Clerk>(), Some(&node));
-    let _other = server.runtime.wait(other.start()).unwrap();
-    eventually(
-        || send(&server, "untyped/ready", "1", None),
-        |response| response.status == 204,
-    );
-
-    for (way, calls) in [("untyped", 1), ("actor", 2), ("grain", 2), ("reader", 1)] {
-        let post = |key| send(&server, &format!("{way}/{way}"), "1", key).status;
-        assert_eq!(post(Some("1")), 204, "{way}");
-        // The client does not retry after any of these.
-        let repeat = post(Some("1"));
-        assert!(repeat <= 500, "{way}: {repeat}");
-        assert_eq!(repeat == 204, way == "untyped", "{way}");
-        assert_eq!(items(&server, way).len(), calls, "{way}");
-
-        for key in [Some("2"), None, None] {
-            assert_eq!(post(key), 204, "{way}");
-        }
-        assert_eq!(items(&server, way).len(), 4 * calls, "{way}");
+    let other = server.runtime.wait(other.start()).unwrap();
+    // The second server has no basket on its node.
+    let remote = serve(&server.runtime, &other);
+    let servers = [server, remote];
+    for server in &servers {
+        eventually(
+            || send(server, "untyped/ready", "1", None),
+            |response| response.status == 204,
+        );
     }
 
-    problem(&send(&server, "local/a", "1", Some("1")), 500, "internal");
-    assert_eq!(send(&server, "local/a", "1", None).status, 204);
-    assert_eq!(items(&server, "a"), [1]);
+    // The client retries after none of these statuses.
+    let ways = [
+        ("in-turn", 1, 204),
+        ("transaction", 1, 204),
+        ("untyped", 1, 204),
+        ("actor", 2, 500),
+        ("actor-timer", 1, 204),
+        ("actor-transaction", 2, 404),
+        ("grain", 2, 500),
+        ("reader", 1, 500),
+        ("task-reference", 1, 409),
+        ("task-system", 1, 409),
+        ("task-transaction", 1, 409),
+    ];
+    for (index, server) in servers.iter().enumerate() {
+        for (way, calls, highest_status) in ways {
+            let name = format!("{way}-{index}");
+            let post = |key| send(server, &format!("{way}/{name}"), "1", key).status;
+            assert_eq!(post(Some("1")), 204, "{name}");
+            let repeat = post(Some("1"));
+            assert!(repeat <= highest_status, "{name}: {repeat}");
+            assert_eq!(repeat == 204, highest_status == 204, "{name}");
+            assert_eq!(items(server, &name).len(), calls, "{name}");
+
+            for key in [Some("2"), None, None] {
+                assert_eq!(post(key), 204, "{name}");
+            }
+            assert_eq!(post(Some("1")), repeat, "{name}");
+            assert_eq!(items(server, &name).len(), 4 * calls, "{name}");
+        }
+    }
+}
+
+#[test]
+fn retry_of_a_call_that_cannot_have_a_key_is_refused() {
+    let (server, _node) = start();
+    let till = server.system.find::<Till>("till").unwrap();
+    let effects = || {
+        let sales = server.runtime.wait(async { till.sales().await }).unwrap();
+        sales + items(&server, "a").iter().sum::<u32>()
+    };
+    for way in ["local", "till", "task-scope"] {
+        let before = effects();
+        let post = |key| send(&server, &format!("{way}/a"), "1", key);
+        assert_eq!(post(Some(way)).status, 204, "{way}");
+        problem(&post(Some(way)), 409, "key-reused");
+        assert_eq!(effects(), before + 1, "{way}");
+
+        assert_eq!(post(None).status, 204, "{way}");
+        assert_eq!(effects(), before + 2, "{way}");
+    }
+}
+
+#[test]
+fn concurrent_attempts_run_the_transactions_of_only_one() {
+    let (server, _node) = start();
+    let headers = ["Items: 1", "Idempotency-Key: 1", JSON];
+    let begin = |_| server.begin("POST", "/add/actor-transaction/a", &headers, "{}");
+    let attempts = Vec::from_iter((0..8).map(begin));
+    let statuses = attempts.into_iter().map(|it| it.response().status);
+    assert_eq!(statuses.filter(|status| *status == 204).count(), 1);
+    assert_eq!(items(&server, "a"), [1, 1]);
+}
+
+#[test]
+fn retry_is_not_refused_for_what_it_does_not_repeat() {
+    let (server, _node) = start();
+    let post = |path, items| send(&server, path, items, Some("1")).status;
+
+    set_missing(&server, "failed", 1);
+    assert!(post("actor-order/failed", "1") >= 500);
+    set_missing(&server, "failed", 0);
+    assert_eq!(post("actor-order/failed", "1"), 204);
+    assert_eq!(items(&server, "failed"), [1]);
+
+    // The task's own keys decide, and the item is part of them.
+    for item in ["1", "1", "2"] {
+        assert_eq!(post("task-keyed/keyed", item), 204);
+    }
+    assert_eq!(items(&server, "keyed").len(), 4);
+
+    // A schedule keeps the route's reference, but its ticks are not calls of the request.
+    assert_eq!(post("task-reference/ticking", "1"), 204);
+    assert_eq!(post("schedule/ticking", "1"), 204);
+    eventually(|| items(&server, "ticking"), |items| items.contains(&2));
+}
+
+/// With `AKT_GOLDEN=write`, it writes the file first.
+#[test]
+fn keys_and_notes_of_format_1_are_read() {
+    const GOLDEN: &str = "compat/route-attempts-1.sqlite";
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("akt.db");
+    let store = format!("sqlite:{}", path.display());
+    let ways = ["orders", "transactions"];
+    if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") {
+        let (server, _node) = start_on(&store);
+        for way in ways {
+            set_missing(&server, way, 1);
+            send(&server, &format!("{way}/{way}"), "12", Some("1"));
+            set_missing(&server, way, 0);
+        }
+        for way in ["task-reference", "task-transaction"] {
+            send(&server, &format!("{way}/{way}"), "1", Some("1"));
+        }
+        server.stop();
+        let db = rusqlite::Connection::open(path).unwrap();
+        db.execute("VACUUM INTO ?", [GOLDEN]).unwrap();
+    } else {
+        std::fs::copy(GOLDEN, path).unwrap();
+    }
+
+    let (server, _node) = start_on(&store);
+    let post = |way, items| send(&server, &format!("{way}/{way}"), items, Some("1")).status;
+    for way in ways {
+        assert_eq!(post(way, "21"), 409, "{way}");
+        assert_eq!(post(way, "12"), 204, "{way}");
+        assert_eq!(items(&server, way), [2, 1], "{way}");
+    }
+    for way in ["task-reference", "task-transaction"] {
+        assert_eq!(post(way, "1"), 409, "{way}");
+        assert_eq!(items(&server, way), [1], "{way}");
+    }
 }
 
 #[test]

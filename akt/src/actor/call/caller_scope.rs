@@ -8,6 +8,7 @@ use super::ask::{Call, TimedCall};
 use super::expiry::ExpiringCall;
 use super::message_context::named_origin;
 use super::origin::Origin;
+use super::request_attempt::RequestLink;
 use crate::actor::{Caller, MessageContext};
 
 /// What a scope can run: a call that is not sent yet, an `async` block or the future of an `async fn`.
@@ -82,7 +83,7 @@ impl Caller {
         F: NotSentYet<Check>, // this was sent before the scope began: make the call inside `async { … }`
     {
         let context = MessageContext::current().map(MessageContext::handed_on);
-        context.unwrap_or_default().with_caller(self).around(future)
+        context.unwrap_or_default().with_caller(self).around_linked(RequestLink::current(), future)
     }
 }
 

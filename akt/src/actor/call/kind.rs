@@ -5,6 +5,7 @@
 
 use bytes::Bytes;
 
+use super::request_attempt::RequestAttempt;
 use crate::wire::MethodId;
 
 /// The method of a call whose kind [names no handler](CallKind::names_handler).
@@ -127,6 +128,8 @@ pub(crate) struct CallKey {
     /// A hash of an HTTP request's JSON, which the host compares in place of the arguments. serde can make other
     /// arguments of the same JSON each time, for example with `default = "Uuid::new_v4"`.
     pub(crate) request_hash: Option<String>,
+    /// Set if akt has derived the key for a call of a hand-written route.
+    pub(crate) attempt: Option<RequestAttempt>,
 }
 
 impl CallKey {
@@ -135,6 +138,7 @@ impl CallKey {
             text,
             alias: None,
             request_hash: None,
+            attempt: None,
         }
     }
 }

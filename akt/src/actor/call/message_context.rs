@@ -15,7 +15,8 @@ use std::time::Duration;
 use crate::actor::call::caller::Caller;
 use crate::actor::call::caller_scope::{NotACall, NotSentYet};
 use crate::actor::call::origin::Origin;
-use crate::actor::call::request_keys::{RequestAttempt, RequestKeys, RequestScope};
+use crate::actor::call::request_attempt::{RequestAttempt, RequestLink};
+use crate::actor::call::request_keys::{RequestKeys, RequestScope};
 use crate::actor::call::requester::Requester;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::trace;
@@ -53,7 +54,8 @@ pub struct MessageContext {
     expiry: Option<Instant>,
     /// The origin of this message, if it is set. It does not propagate.
     origin: Option<Origin>,
-    /// The HTTP request for which a hand-written route runs. It propagates only [to handlers](Self::for_handler).
+    /// The HTTP request for which a hand-written route runs. It propagates only [to handlers](Self::for_handler)
+    /// and one-shot timers.
     request: Option<Arc<RequestScope>>,
 }
 
@@ -256,7 +258,7 @@ impl MessageContext {
 
     /// Returns the current context for work that starts later, which outlives the deadline.
     pub(crate) fn for_timer() -> Option<Self> {
-        let mut context = Self::current()?.handed_on();
+        let mut context = Self::current()?.for_handler();
         if context.inner.deadline.is_some() {
             Arc::make_mut(&mut context.inner).deadline = None;
         }
@@ -322,7 +324,7 @@ impl MessageContext {
 
     /// Returns the context in which the handler of this message runs.
     pub(crate) fn for_handler(self) -> Self {
-        let attempt = self.request_attempt().cloned();
+        let attempt = self.request_attempt().map(|attempt| attempt.after(&[]));
         let mut context = self.handed_on();
         context.request = attempt.map(|attempt| Arc::new(RequestScope::Relayed(attempt)));
         context
@@ -332,7 +334,6 @@ impl MessageContext {
         self.request.as_ref()?.attempt()
     }
 
-    #[cfg(feature = "remote")]
     pub(crate) fn with_request(self, request: RequestScope) -> Self {
         Self {
             request: Some(Arc::new(request)),
@@ -452,10 +453,24 @@ impl MessageContext {
     }
 
     /// Like [`scope`](Self::scope), for any future.
-    pub(crate) async fn around<F: IntoFuture>(self, future: F) -> F::Output {
+    pub(crate) fn around<F: IntoFuture>(self, future: F) -> impl Future<Output = F::Output> {
+        self.around_linked(RequestLink::default(), future)
+    }
+
+    /// Like [`around`](Self::around), for a future that a route may pass to a task.
+    pub(super) async fn around_linked<F: IntoFuture>(
+        self,
+        link: RequestLink,
+        future: F,
+    ) -> F::Output {
         // Converting a call sends it.
-        let mut future = pin!(self.clone().run(|| future.into_future()));
-        poll_fn(|cx| self.clone().run(|| future.as_mut().poll(cx))).await
+        let mut future = pin!(self.run_linked(&link, || future.into_future()));
+        poll_fn(|cx| self.run_linked(&link, || future.as_mut().poll(cx))).await
+    }
+
+    fn run_linked<R>(&self, link: &RequestLink, run: impl FnOnce() -> R) -> R {
+        let _request = link.enter();
+        self.clone().run(run)
     }
 
     /// Calls `run` in this context, which applies to the messages that are sent before it returns.
@@ -502,6 +517,7 @@ pub(crate) fn request_scope() -> Option<Arc<RequestScope>> {
 }
 
 /// Returns the keys of the HTTP request whose route runs on this thread.
+#[inline]
 pub(crate) fn request_keys() -> Option<Arc<RequestKeys>> {
     match &*request_scope()? {
         RequestScope::Route { keys, .. } => keys.clone(),

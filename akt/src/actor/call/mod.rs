@@ -13,6 +13,8 @@ pub(crate) mod message_context;
 pub(crate) mod origin;
 pub(crate) mod reading;
 #[cfg_attr(not(feature = "http"), allow(dead_code))]
+pub(crate) mod request_attempt;
+#[cfg_attr(not(feature = "http"), allow(dead_code))]
 pub(crate) mod request_keys;
 pub(crate) mod requester;
 pub(crate) mod time_budget;

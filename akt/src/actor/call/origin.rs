@@ -53,6 +53,17 @@ impl Drop for OriginScope {
     }
 }
 
+/// Returns `true` if this thread runs a task of the application's own, and not code that akt runs for someone.
+pub(super) fn is_in_own_task() -> bool {
+    let is_own = |entered: &RefCell<Option<Entered>>| {
+        let entered = entered.borrow();
+        entered
+            .as_ref()
+            .is_none_or(|it| it.origin == Origin::Unknown)
+    };
+    current::uid() == 0 && ENTERED.try_with(is_own).unwrap_or(false)
+}
+
 impl Origin {
     /// Returns the origin of a call that this thread sends now.
     pub(crate) fn current() -> Self {

@@ -1,26 +1,26 @@
 //! Gives the calls of a hand-written HTTP route idempotency keys that are derived from that of its request.
 //!
-//! The route's own calls are numbered, and a repeat gets the stored reply. The calls that other actors make for it
-//! have no order that a retry would keep, so their keys only let a grain refuse a second attempt at the request.
+//! The route's own calls to grains are numbered, and a repeat gets the stored reply. Its [attempt](super::request_attempt)
+//! protects all other calls, and those that a retry numbers differently.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::thread::{self, ThreadId};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::ask_log::{AskLog, Fate};
 use super::kind::CallKey;
-use crate::base::rng::Rng;
+use super::request_attempt::RequestAttempt;
 use crate::wire::KindId;
 
-/// Precedes the number of a route's own call in its key. Stores hold these keys, so no suffix may change.
+/// Precedes the number of a route's own call in its key. Stores hold these keys, so it must never change.
 const NUMBERED: &str = "/call/";
-const RELAYED: &str = "/relayed";
-const DIVERGED: &str = "/diverged";
 
-/// No key that akt derives from a header is longer.
-const REQUEST_KEY_BYTES: usize = 64;
+/// Takes the place of a handler's name for a transaction.
+pub(crate) const TRANSACTION: &str = "transaction";
 
 /// What the calls in a context have to do with a request to a hand-written route.
 pub(crate) enum RequestScope {
@@ -29,7 +29,7 @@ pub(crate) enum RequestScope {
         log: Arc<AskLog>,
         keys: Option<Arc<RequestKeys>>,
     },
-    /// A handler makes them, whose own call had no key, and so is repeated with the request.
+    /// Other code makes them, which a retry of the request runs again.
     Relayed(RequestAttempt),
 }
 
@@ -42,56 +42,6 @@ impl RequestScope {
     }
 }
 
-/// One arrival of a request that has a key.
-#[derive(Clone)]
-#[cfg_attr(feature = "remote", derive(serde::Serialize, serde::Deserialize))]
-pub(crate) struct RequestAttempt {
-    key: String,
-    /// A random number.
-    id: u64,
-}
-
-impl RequestAttempt {
-    /// A peer can send any text.
-    pub(crate) fn is_valid(&self) -> bool {
-        self.key.len() <= REQUEST_KEY_BYTES
-    }
-
-    /// Returns the key that all relayed calls of this attempt share.
-    pub(crate) fn relayed_key(&self) -> CallKey {
-        CallKey {
-            text: format!("{}{RELAYED}", self.key).into(),
-            alias: None,
-            request_hash: Some(self.id.to_string()),
-        }
-    }
-}
-
-/// The place of a call in a request to a hand-written route, which its key tells.
-pub(crate) enum RouteCall {
-    /// The route's own call of a handler of a grain. `diverged` is the key under which the grain notes that a
-    /// retry has made such a call with other arguments.
-    Numbered { is_first: bool, diverged: Bytes },
-    /// Another actor makes it for the route. [`CallKey::request_hash`] identifies the attempt.
-    Relayed,
-}
-
-impl RouteCall {
-    pub(crate) fn of(key: &CallKey) -> Option<Self> {
-        // A key that the application has chosen has no hash.
-        key.request_hash.as_ref()?;
-        let text = str::from_utf8(&key.text).ok()?;
-        if text.ends_with(RELAYED) {
-            return Some(Self::Relayed);
-        }
-        let (request, number) = text.rsplit_once(NUMBERED)?;
-        Some(Self::Numbered {
-            is_first: number == "1",
-            diverged: format!("{request}{DIVERGED}").into(),
-        })
-    }
-}
-
 /// A grain's kind and key, and a method's name. A transaction has no grain.
 type Callee = (Option<(KindId, Vec<u8>)>, &'static str);
 
@@ -100,37 +50,39 @@ pub(crate) struct RequestKeys {
     attempt: RequestAttempt,
     request_hash: Option<String>,
     calls: Mutex<BTreeMap<Callee, Calls>>,
-    /// The ask that is being sent, until its caller [takes](take_attempt) it.
-    latest: Mutex<Option<Numbered>>,
+    /// The ask that each thread is sending, until its caller [takes](take_attempt) it.
+    latest: Mutex<Vec<(ThreadId, Numbered)>>,
 }
 
 struct Numbered {
     callee: Callee,
     arguments: Bytes,
-    number: u32,
+    number: usize,
 }
 
 /// The calls of one method of one grain. A grain keeps the keys of its handlers apart, so a repeated request gets
 /// the same keys even if it calls its grains in another order.
 #[derive(Default)]
 struct Calls {
-    count: u32,
+    /// See [`History`](super::request_attempt::History).
+    digests: Vec<u64>,
     /// The arguments and numbers of those whose [attempts](Attempt) have ended without a reply.
-    failed: Vec<(Bytes, u32)>,
+    failed: Vec<(Bytes, usize)>,
 }
 
 impl RequestKeys {
     pub(crate) fn new(key: CallKey) -> Self {
         let text = key.alias.unwrap_or(key.text);
         Self {
-            attempt: RequestAttempt {
-                key: String::from_utf8_lossy(&text).into_owned(),
-                id: Rng::fresh().next_u64(),
-            },
+            attempt: RequestAttempt::new(&String::from_utf8_lossy(&text)),
             request_hash: key.request_hash,
             calls: Mutex::default(),
             latest: Mutex::default(),
         }
+    }
+
+    pub(crate) fn attempt(&self) -> &RequestAttempt {
+        &self.attempt
     }
 
     #[cfg(feature = "saga")]
@@ -138,43 +90,62 @@ impl RequestKeys {
         self.request_hash.clone()
     }
 
-    /// Returns the key of a transaction whose calls have the digest `calls`.
-    pub(crate) fn for_transaction(&self, calls: u64) -> Bytes {
+    /// Like [`for_ask`](Self::for_ask), for a transaction with these digests. After a failure, one with the same `calls`
+    /// counts as its retry even with other `arguments`.
+    pub(crate) fn for_transaction(&self, calls: u64, arguments: u64) -> CallKey {
         let calls = Bytes::copy_from_slice(&calls.to_le_bytes());
-        self.for_ask((None, "transaction"), calls).text
+        let compared = [&calls[..], &arguments.to_le_bytes()].concat();
+        self.for_awaited((None, TRANSACTION), calls, &compared)
     }
 
     /// The caller must [take](take_attempt) the attempt before it makes another call.
-    pub(crate) fn for_ask(&self, callee: Callee, arguments: Bytes) -> CallKey {
-        let number = self.next(callee.clone(), &arguments);
-        *self.latest.lock() = Some(Numbered {
-            callee,
-            arguments,
-            number,
-        });
-        self.numbered(number)
+    pub(crate) fn for_ask(&self, callee: Callee, arguments: &Bytes) -> CallKey {
+        self.for_awaited(callee, arguments.clone(), arguments)
     }
 
     pub(crate) fn for_tell(&self, callee: Callee, arguments: &Bytes) -> CallKey {
-        self.numbered(self.next(callee, arguments))
+        self.next(callee, arguments, arguments).1
     }
 
-    fn next(&self, callee: Callee, arguments: &Bytes) -> u32 {
+    fn for_awaited(&self, callee: Callee, arguments: Bytes, compared: &[u8]) -> CallKey {
+        let (number, key) = self.next(callee.clone(), &arguments, compared);
+        let call = Numbered {
+            callee,
+            arguments,
+            number,
+        };
+        self.take_latest();
+        self.latest.lock().push((thread::current().id(), call));
+        key
+    }
+
+    fn take_latest(&self) -> Option<Numbered> {
+        let own = thread::current().id();
+        let mut latest = self.latest.lock();
+        let index = latest.iter().position(|(thread, _)| *thread == own)?;
+        Some(latest.swap_remove(index).1)
+    }
+
+    /// `arguments` tell whether the call is the retry of a failed one, and `compared` goes into its digest.
+    fn next(&self, callee: Callee, arguments: &Bytes, compared: &[u8]) -> (usize, CallKey) {
         let mut all = self.calls.lock();
-        let calls = all.entry(callee).or_default();
-        if let Some(index) = calls.failed.iter().position(|(it, _)| it == arguments) {
-            return calls.failed.remove(index).1;
-        }
-        calls.count += 1;
-        calls.count
-    }
+        let Calls { digests, failed } = all.entry(callee).or_default();
+        let number = if let Some(index) = failed.iter().position(|(it, _)| it == arguments) {
+            failed.remove(index).1
+        } else {
+            let earlier = digests.last().copied().unwrap_or_default();
+            digests.push(xxh3_64_with_seed(compared, earlier));
+            digests.len()
+        };
 
-    fn numbered(&self, number: u32) -> CallKey {
-        CallKey {
-            text: format!("{}{NUMBERED}{number}", self.attempt.key).into(),
+        let history = digests.get(..number).unwrap_or_default();
+        let key = CallKey {
+            text: format!("{}{NUMBERED}{number}", self.attempt.key()).into(),
             alias: None,
             request_hash: self.request_hash.clone(),
-        }
+            attempt: Some(self.attempt.after(history)),
+        };
+        (number, key)
     }
 }
 
@@ -188,7 +159,7 @@ pub(crate) struct Attempt {
 /// Returns the call that the running route has just made, if that has got a key.
 pub(crate) fn take_attempt() -> Option<Attempt> {
     let keys = super::message_context::request_keys()?;
-    let call = Some(keys.latest.lock().take()?);
+    let call = Some(keys.take_latest()?);
     Some(Attempt { keys, call })
 }
 

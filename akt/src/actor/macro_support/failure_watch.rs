@@ -15,6 +15,7 @@ use crate::actor::call::message_context::is_gated;
 use crate::actor::cell::current;
 use crate::actor::error::{AskError, AskFault};
 use crate::actor::reply::{Handover, Outcome, Reply, ReplyPort};
+use crate::actor::step::Fact;
 use crate::actor::step::error_watch::report_error;
 use crate::actor::step::ticket::Ticket;
 use crate::actor::traits::Protocol;
@@ -226,6 +227,11 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for FailureWatch<T, E
             return self
                 .reply
                 .complete(Err(AskError::ReplyNotSent(why.clone())));
+        }
+        if let Some(ticket) = &self.ticket
+            && fault.is_handler_failure()
+        {
+            ticket.gate.note(Fact::HandlerFailure);
         }
         self.reply.complete(Err(fault.widen()));
     }

@@ -7,7 +7,6 @@ use bytes::Bytes;
 use crate::actor::call::kind::{CallKind, NO_HANDLER};
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::origin::Origin;
-use crate::actor::call::request_keys::RouteCall;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::reply::Handover;
@@ -229,10 +228,10 @@ impl InboundCall {
     }
 
     /// Makes the call a plain one if its key is derived from the request of a hand-written route. A sender adds such a
-    /// key also if it does not know whether the recipient is durable.
+    /// key also if it does not know whether the recipient is durable, or whether its handler writes.
     pub(in crate::actor) fn drop_route_key(&mut self) {
         if let Some(extras) = &mut self.extras
-            && matches!(&extras.kind, CallKind::Keyed(key) if RouteCall::of(key).is_some())
+            && matches!(&extras.kind, CallKind::Keyed(key) if key.attempt.is_some())
         {
             extras.kind = CallKind::Plain;
         }

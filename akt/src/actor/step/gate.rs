@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 
 use super::output::{HeldReply, Output};
 use super::{Access, Decision, Status, StepNumber, StoredState, Undone};
+use crate::actor::call::request_attempt::AttemptNote;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::error::AskFault;
 use crate::actor::remoting::transport::InboundCall;
@@ -55,6 +56,13 @@ pub(crate) trait Gate: OutputGate {
 
     /// Returns `true` if the call's step must write the state, although it runs no handler.
     fn saves_state(&self, call: &InboundCall) -> bool;
+
+    /// Compares the note of a [known](Until::Known) message with the stored one. It must precede [`open`](Self::open).
+    fn judge_attempt(&self, note: &AttemptNote) -> AttemptVerdict;
+
+    /// Follows [`judge_attempt`](Self::judge_attempt), and precedes the handler. `verdict` is `None` if the message has
+    /// ended in another way, for example with a stored reply.
+    fn apply_attempt(&self, note: &AttemptNote, verdict: Option<&AttemptVerdict>);
 
     /// Opens a call that [needs the gate](crate::actor::call::kind::CallKind::needs_gate). If a handler must run,
     /// passes a plain call to `decode`, which returns whether it will.
@@ -115,7 +123,26 @@ pub(crate) trait OutputGate: Any + Send + Sync {
     fn is_released(&self, step: StepNumber) -> bool;
 }
 
-pub(crate) type Visit<'a> = &'a dyn Fn(&InboundCall);
+pub(crate) type Visit<'a> = &'a dyn Fn(Incoming<'_>);
+
+/// The parts of a waiting message for which the gate may have to read the store.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+pub(crate) struct Incoming<'a> {
+    /// Set if the gate must open the call.
+    pub(crate) call: Option<&'a InboundCall>,
+    pub(crate) note: Option<&'a AttemptNote>,
+}
+
+/// Whether a handler may run for an attempt at an HTTP request.
+#[cfg_attr(not(feature = "persistence"), allow(dead_code))]
+pub(crate) enum AttemptVerdict {
+    /// It may, and its step stores the note.
+    New,
+    /// It may, and the stored note covers the call.
+    Known,
+    Refused(StoreError),
+}
 
 /// What a load has found besides the state.
 #[derive(Default)]
@@ -132,9 +159,9 @@ pub(crate) struct Recovered {
 #[derive(Clone, Copy)]
 pub(crate) enum Until<'a> {
     /// The call can be opened without a [read](Gate::look_up), which the caller must otherwise start.
-    Known(&'a InboundCall),
+    Known(Incoming<'a>),
     /// The call may be handled although the actor is [in a transaction](Status::InTransaction).
-    Chained(&'a InboundCall),
+    Chained(Incoming<'a>),
     /// The actor is in no transaction.
     Unlocked,
     /// No write or output is pending.
@@ -175,6 +202,8 @@ pub(crate) enum Fact {
     /// The handler has returned `Err`. If that discards the step, only the outputs that are held without
     /// its flag are sent.
     HandlerError,
+    /// The handler's error is one after which its call counts as not done, and so may run again.
+    HandlerFailure,
     /// The step holds a message for the actor with this identity.
     Told(u64),
     /// A stored call waits for a behavior state, so later ones can overtake it.

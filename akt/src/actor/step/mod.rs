@@ -19,7 +19,7 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-pub(crate) use self::gate::{Fact, Gate, OutputGate, Undoable, Until};
+pub(crate) use self::gate::{AttemptVerdict, Fact, Gate, Incoming, OutputGate, Undoable, Until};
 #[cfg(feature = "persistence")]
 pub(crate) use self::gate::{Recovered, StepInfo, Visit};
 use self::methods::MethodTable;

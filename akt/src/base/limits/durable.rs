@@ -52,6 +52,9 @@ pub(crate) const RETRY_KEYS_PER_TASK: usize = 64;
 /// The number of idempotency keys that a new entity can handle without asking the store for them.
 pub(crate) const IDEMPOTENCY_HASHES: usize = 1024;
 
+/// The number of a hand-written route's latest calls to one handler that each further call describes to its grain.
+pub(crate) const REQUEST_HISTORY_CALLS: usize = 256;
+
 /// How long a reminder or durable send that returned an error is kept.
 pub(crate) const FAILED_CALL_RETENTION: Duration = Duration::from_hours(7 * 24);
 

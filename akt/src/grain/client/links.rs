@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::{ClientTarget, Leaving, Members};
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::{ActorPath, ActorRef, SendFault, TypedRef, WireProtocol};
 use crate::base::panic::contain;
 use crate::grain::spec::kind_of;
@@ -115,7 +116,12 @@ impl Links {
         if *datacenter == *self.local || self.homes.contains_key(&kind_of::<G>().kind_id()) {
             return self.remote.system().grain::<G>(key);
         }
-        TypedRef::from_actor_ref(ClientTarget::grain::<G>(self.members(datacenter), key))
+        let members = self.members(datacenter);
+        TypedRef::from_actor_ref(ClientTarget::grain::<G>(
+            members,
+            key,
+            RequestLink::current(),
+        ))
     }
 
     /// Returns a reference to a cluster-wide name in another datacenter.
@@ -131,6 +137,7 @@ impl Links {
             key: Ok(path.into()),
             path: ActorPath::new(ActorPath::resolve(path)),
             is_durable: false,
+            request: RequestLink::current(),
         }))
     }
 

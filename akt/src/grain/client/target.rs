@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 use futures_core::future::BoxFuture;
 
 use super::Members;
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::message::{AnyMessage, with_message};
 use crate::actor::refs::address::Address;
 use crate::actor::refs::target::Relocatable;
@@ -57,23 +58,31 @@ pub(in crate::grain) struct ClientTarget {
     pub(super) key: Result<Vec<u8>, KeyError>,
     pub(super) path: ActorPath,
     pub(super) is_durable: bool,
+    pub(super) request: RequestLink,
 }
 
 impl ClientTarget {
     pub(in crate::grain) fn grain<G: Callee>(
         members: Arc<Members>,
         key: G::Key,
+        request: RequestLink,
     ) -> ActorRef<G::Messages> {
-        ActorRef::from_target(Self::new(members, &KeyOf::<G>(key), G::IS_DURABLE))
+        ActorRef::from_target(Self::new(members, &KeyOf::<G>(key), G::IS_DURABLE, request))
     }
 
-    fn new(members: Arc<Members>, key: &dyn AnyKey, is_durable: bool) -> Arc<Self> {
+    fn new(
+        members: Arc<Members>,
+        key: &dyn AnyKey,
+        is_durable: bool,
+        request: RequestLink,
+    ) -> Arc<Self> {
         Arc::new(Self {
             members,
             kind: key.kind().kind_id(),
             key: key.encode().map(|key| key.as_slice().to_vec()),
             path: key.path(),
             is_durable,
+            request,
         })
     }
 
@@ -120,6 +129,7 @@ impl ClientTarget {
     }
 
     fn send(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
+        let _request = self.request.enter();
         let members = &self.members;
         let key = self.key.as_ref().map_err(|error| *error)?;
         members.routed(self.kind, key, |to| {

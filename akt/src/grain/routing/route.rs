@@ -4,12 +4,14 @@
 //! grain, so that it cannot overtake earlier ones.
 
 use std::any::Any;
+use std::pin::pin;
 use std::sync::Arc;
 
 use futures_core::future::BoxFuture;
 // Unlike `OnceLock`, it is created with a value without atomic operations.
 use once_cell::sync::OnceCell;
 
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::grant::is_revoked;
 use crate::actor::refs::address::Address;
@@ -63,6 +65,7 @@ pub(in crate::grain) struct Route {
     cache: RouteCache,
     /// The activation whose `ctx.this()` created this reference.
     origin: Option<AnyRef>,
+    request: RequestLink,
 }
 
 impl Route {
@@ -85,6 +88,7 @@ impl Route {
             entry: entry.map_or_else(OnceCell::new, OnceCell::from),
             cache,
             origin: None,
+            request: system.request_link(),
         }
     }
 
@@ -101,6 +105,7 @@ impl Route {
             entry: entry.into(),
             cache: RouteCache::default(),
             origin: Some(origin),
+            request: RequestLink::default(),
         }
     }
 
@@ -216,6 +221,7 @@ impl Route {
         key: &dyn AnyKey,
         message: &mut dyn AnyMessage,
     ) -> Result<(), SendFault> {
+        let _request = self.request.enter();
         let (host, bytes) = self.host_and_key()?;
         if let Some(entry) = self.entry.get() {
             // The slot would hold the message for another node. But it belongs to this activation's
@@ -242,7 +248,7 @@ impl Route {
         key: &'a dyn AnyKey,
         message: &'a mut dyn AnyMessage,
     ) -> BoxFuture<'a, Result<(), SendFault>> {
-        Box::pin(self.wait(key, message))
+        Box::pin(async move { self.request.around(pin!(self.wait(key, message))).await })
     }
 
     /// Waits for capacity, following the grain if it moves meanwhile.

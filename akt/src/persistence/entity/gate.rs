@@ -16,12 +16,13 @@ use super::driver::lookup::start_lookup;
 use super::proto::Encoded;
 use super::transaction::Part;
 use super::{Entity, calls};
+use crate::actor::call::request_attempt::AttemptNote;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::meter::Measure;
 use crate::actor::step::output::{HeldReply, OpenReply, Output};
 use crate::actor::step::{
-    Access, Decision, Fact, Gate, OutputGate, Recovered, Status, StepInfo, StepNumber, Undoable,
-    Undone, Until, Visit,
+    Access, AttemptVerdict, Decision, Fact, Gate, OutputGate, Recovered, Status, StepInfo,
+    StepNumber, Undoable, Undone, Until, Visit,
 };
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
@@ -88,8 +89,10 @@ impl Gate for Entity {
         match until {
             Until::Unlocked => self.core().poll_unlocked(),
             Until::Flushed => self.core().poll_flushed(),
-            Until::Known(call) => is_known(self, call),
-            Until::Chained(call) => !self.must_verify_message() && calls::poll_chain(self, call),
+            Until::Known(incoming) => is_known(self, incoming),
+            Until::Chained(incoming) => {
+                !self.must_verify_message() && calls::poll_chain(self, incoming)
+            }
         }
     }
 
@@ -107,7 +110,7 @@ impl Gate for Entity {
     }
 
     fn look_up(&self, for_each_call: &mut dyn FnMut(Visit<'_>)) {
-        for_each_call(&|call| calls::add_to_lookup(self, call));
+        for_each_call(&|incoming| calls::add_to_lookup(self, incoming));
         start_lookup(self);
     }
 
@@ -117,6 +120,14 @@ impl Gate for Entity {
 
     fn saves_state(&self, call: &InboundCall) -> bool {
         calls::saves_state(self, call)
+    }
+
+    fn judge_attempt(&self, note: &AttemptNote) -> AttemptVerdict {
+        calls::attempts::judge(self, note)
+    }
+
+    fn apply_attempt(&self, note: &AttemptNote, verdict: Option<&AttemptVerdict>) {
+        calls::attempts::apply(self, note, verdict);
     }
 
     fn open(&self, call: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool) {
@@ -216,6 +227,7 @@ impl OutputGate for Entity {
                 self.core().allow_discard();
             }
             Fact::HandlerError => self.core().note_handler_error(),
+            Fact::HandlerFailure => self.core().release_note(),
             Fact::Told(actor) => self.core().note_told(actor),
             Fact::DeferredStoredCall => self.core().note_deferred(),
             Fact::LeftQueue => self.core().waits().turn.abandon(),

@@ -7,7 +7,7 @@
 use bytes::Bytes;
 
 use crate::actor::call::kind::CallKey;
-use crate::actor::call::request_keys::RouteCall;
+use crate::actor::call::request_attempt::History;
 use crate::actor::step::methods::Canonical;
 use crate::persistence::records::digest::Digest;
 use crate::persistence::records::format::note;
@@ -32,20 +32,13 @@ pub(in crate::persistence) fn request_digest(key: &CallKey) -> Option<Digest> {
     Some(Digest::new(0, &canonical))
 }
 
-/// Returns the digest of a call for a hand-written route. It is that of [`CallKey::request_hash`], and the `arguments` of
-/// a numbered call take the place of the order, which [`Digest::differs`] compares only on demand.
-pub(in crate::persistence) fn route_digest(
-    key: &CallKey,
-    place: &RouteCall,
-    arguments: impl FnOnce() -> Option<Canonical>,
-) -> Digest {
-    let ordered = match place {
-        RouteCall::Numbered { .. } => arguments().map(|arguments| arguments.unordered),
-        RouteCall::Relayed => None,
-    };
+/// Returns the digest of a call for a hand-written route. It is that of [`CallKey::request_hash`], and the last digest
+/// of its `history` takes the place of the order, which [`Digest::differs`] compares only on demand.
+pub(in crate::persistence) fn route_digest(key: &CallKey, history: &History) -> Digest {
+    let last = history.digest(history.count()).unwrap_or_default();
     let canonical = Canonical {
         unordered: note(&key.request_hash.clone().unwrap_or_default()),
-        ordered,
+        ordered: Some(Bytes::copy_from_slice(&last.to_be_bytes())),
     };
     Digest::new(0, &canonical)
 }

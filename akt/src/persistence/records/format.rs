@@ -453,3 +453,6 @@ pub(in crate::persistence) fn read_note<T: Wire>(value: &Composite<'_>, name: &s
 
 /// Takes the place of a handler in the names of the idempotency keys of transactions.
 pub(in crate::persistence) const TRANSACTION_METHOD: MethodId = MethodId::of("akt.transaction");
+
+/// Takes the place of a handler in the names of the notes of attempts at HTTP requests.
+pub(in crate::persistence) const ATTEMPT_METHOD: MethodId = MethodId::of("akt.attempt");

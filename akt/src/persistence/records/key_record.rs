@@ -6,7 +6,7 @@
 use bytes::Bytes;
 
 use super::digest::Digest;
-use super::format::{self, TRANSACTION_METHOD};
+use super::format::{self, ATTEMPT_METHOD, TRANSACTION_METHOD};
 use super::record_kind::RecordKind;
 use crate::persistence::keys::key_scope::Owner;
 use crate::persistence::keys::renamed_keys;
@@ -19,6 +19,7 @@ const ARGUMENTS: &str = "akt.arguments";
 const CODECS: &str = "akt.codecs";
 const HAD_LARGE_REPLY: &str = "akt.large_reply";
 const HAS_MAX_AGE: &str = "akt.has_max_age";
+const HISTORY: &str = "akt.history";
 const IS_OF_CALLER: &str = "akt.of_caller";
 
 /// Carries the notes of a key without a reply: an empty variant that no reply type has.
@@ -41,6 +42,8 @@ pub(in crate::persistence) struct KeyRecord {
     pub(in crate::persistence) owner: Option<Owner>,
     /// It belongs to a transaction, and a kind has been [renamed](renamed_keys) since.
     pub(in crate::persistence) precedes_rename: bool,
+    /// Set if the record is an [`AttemptNote`](crate::actor::call::request_attempt::AttemptNote), and not a call.
+    pub(in crate::persistence) history: Option<Bytes>,
 }
 
 impl Write {
@@ -68,6 +71,10 @@ impl KeyRecord {
         Self::parse_name(name).is_some_and(|(method, _)| method == TRANSACTION_METHOD)
     }
 
+    pub(in crate::persistence) fn is_attempt_note(name: &[u8]) -> bool {
+        Self::parse_name(name).is_some_and(|(method, _)| method == ATTEMPT_METHOD)
+    }
+
     pub(in crate::persistence) fn encode(&self) -> Bytes {
         let time = format::note(&self.time);
         let arguments = format::note(&self.arguments.as_ref().map(Digest::to_bytes));
@@ -79,12 +86,14 @@ impl KeyRecord {
         let is_of_caller = self
             .owner
             .map(|owner| format::note(&(owner == Owner::Caller)));
+        let history = self.history.as_ref().map(format::note);
         let optional = [
             (CODECS, &codecs),
             (renamed_keys::NOTE, &renamed),
             (HAS_MAX_AGE, &has_max_age),
             (IS_OF_CALLER, &is_of_caller),
             (HAD_LARGE_REPLY, &had_large_reply),
+            (HISTORY, &history),
         ];
         let mut notes = vec![Field::new(TIME, &time), Field::new(ARGUMENTS, &arguments)];
         for (name, value) in optional {
@@ -113,6 +122,9 @@ impl KeyRecord {
         let is_of_caller: Option<bool> = noted
             .as_ref()
             .and_then(|noted| format::read_note(noted, IS_OF_CALLER));
+        let history = noted
+            .as_ref()
+            .and_then(|noted| format::read_note(noted, HISTORY));
         let owner = is_of_caller.map(|is_of_caller| {
             if is_of_caller {
                 Owner::Caller
@@ -133,6 +145,7 @@ impl KeyRecord {
             reply: reply.filter(|_| has_reply),
             owner,
             precedes_rename,
+            history,
         })
     }
 }

@@ -11,7 +11,8 @@ use tokio::time::Instant;
 use crate::actor::call::caller::Credentials;
 use crate::actor::call::message_context::Sequence;
 use crate::actor::call::origin::Origin;
-use crate::actor::call::request_keys::{RequestAttempt, RequestScope};
+use crate::actor::call::request_attempt::RequestAttempt;
+use crate::actor::call::request_keys::RequestScope;
 use crate::actor::call::requester::Client;
 use crate::actor::{InboundCall, MessageContext, SendFault};
 use crate::base::panic::contain;
@@ -125,7 +126,7 @@ pub(in crate::remote) struct Body {
     is_delivery: bool,
     /// The request to a hand-written route for which the call is made.
     #[serde(skip_serializing_if = "Option::is_none")]
-    request: Option<RequestAttempt>,
+    request: Option<bytes::Bytes>,
     headers: Headers,
 }
 
@@ -184,7 +185,7 @@ impl Peer {
             caller: entrance.zip(origin.credentials().cloned()),
             client: context.requester().map(|it| it.arrival().client),
             is_delivery: context.is_delivery(),
-            request: context.request_attempt().cloned(),
+            request: context.request_attempt().map(RequestAttempt::to_bytes),
             headers: Headers::new(),
         };
         self.propagator().inject(&context, &mut body.headers);
@@ -218,7 +219,7 @@ impl Peer {
             if let Some(left) = body.expiry {
                 context = context.expiring(time::later(time::now(), left));
             }
-            if let Some(attempt) = body.request.clone().filter(RequestAttempt::is_valid) {
+            if let Some(attempt) = body.request.as_deref().and_then(RequestAttempt::from_bytes) {
                 context = context.with_request(RequestScope::Relayed(attempt));
             }
             call.extras.get_or_insert_default().context = Some(context);

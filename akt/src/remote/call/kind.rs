@@ -5,7 +5,7 @@
 //! kind  = tag:u8 fields        integers are little-endian
 //! bytes = length:u32 content   an empty one stands for `None`
 //!
-//! 2 Keyed        text:bytes alias:bytes request_hash:bytes
+//! 2 Keyed        text:bytes alias:bytes request_hash:bytes attempt:bytes
 //! 3 Transaction  key:bytes plan:bytes
 //! 7 Stored       activation:u64 token:u64
 //! 9 Wake         now:u64
@@ -18,6 +18,7 @@
 use bytes::{Buf, Bytes};
 
 use crate::actor::call::kind::{CallKey, CallKind, DueToken, NO_HANDLER, TransactionPart};
+use crate::actor::call::request_attempt::RequestAttempt;
 use crate::base::limits::DURABLE_NAME_BYTES;
 use crate::wire::{AlignedBuffer, Encoding, MethodId};
 
@@ -73,7 +74,13 @@ pub(super) fn encode(kind: &CallKind, out: &mut AlignedBuffer) {
         CallKind::ViewRead => put(VIEW_READ, &[], &[]),
         CallKind::Keyed(key) => {
             let hash = key.request_hash.as_ref().map(String::as_bytes);
-            put(KEYED, &[], &[Some(&key.text), key.alias.as_deref(), hash]);
+            let attempt = key.attempt.as_ref().map(RequestAttempt::to_bytes);
+            let alias = key.alias.as_deref();
+            put(
+                KEYED,
+                &[],
+                &[Some(&key.text), alias, hash, attempt.as_deref()],
+            );
         }
         CallKind::Transaction(part) => {
             put(TRANSACTION, &[], &[part.key.as_deref(), Some(&part.plan)]);
@@ -106,6 +113,7 @@ pub(in crate::remote) fn decode(
             request_hash: take_key(body)?
                 .map(|hash| String::from_utf8(hash.into()).map_err(|_| MalformedKind::Key))
                 .transpose()?,
+            attempt: take_attempt(body)?,
         })),
         TRANSACTION => CallKind::Transaction(Box::new(TransactionPart {
             key: take_key(body)?,
@@ -154,6 +162,15 @@ fn take_key(body: &mut Bytes) -> Result<Option<Bytes>, MalformedKind> {
     Ok((!key.is_empty()).then_some(key))
 }
 
+fn take_attempt(body: &mut Bytes) -> Result<Option<RequestAttempt>, MalformedKind> {
+    let bytes = take_bytes(body)?;
+    if bytes.is_empty() {
+        return Ok(None);
+    }
+    let attempt = RequestAttempt::from_bytes(&bytes);
+    attempt.map(Some).ok_or(MalformedKind::Key)
+}
+
 #[cfg(test)]
 pub(in crate::remote) mod tests {
     use super::*;
@@ -175,6 +192,7 @@ pub(in crate::remote) mod tests {
                 text: "\"k\"".into(),
                 alias: Some("k".into()),
                 request_hash: Some("1f".into()),
+                attempt: RequestAttempt::from_bytes(b"\x01k-attempt\0\0\0\x01--digest"),
             })),
             CallKind::Transaction(Box::new(part(None))),
             CallKind::Transaction(Box::new(part(Some("k".into())))),

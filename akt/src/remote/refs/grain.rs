@@ -75,8 +75,7 @@ impl<P: WireProtocol> UntypedGrain<P> {
     /// A kind that this node does not host may be durable. If it is not, its host ignores the key.
     fn with_request_key(&self, message: P) -> Result<P, Unsent<P>> {
         let needs_key = crate::actor::call::message_context::request_scope().is_some()
-            && (self.has_admission_control()
-                || (self.is_of_unknown_kind() && !message.replies_with_stream()));
+            && (self.has_admission_control() || self.is_of_unknown_kind());
         if !needs_key {
             return Ok(message);
         }

@@ -304,6 +304,11 @@ impl<T, E> EncodedTransaction<T, E> {
         self.identity.calls
     }
 
+    /// Returns a hash of the arguments. It must follow [`identify`](Self::identify).
+    pub(super) fn arguments_hash(&self) -> u64 {
+        self.identity.arguments
+    }
+
     /// Returns `None` if there are no calls.
     pub(crate) fn begin(&self) -> Option<Begin> {
         let (first, others) = self.list.calls.split_first()?;

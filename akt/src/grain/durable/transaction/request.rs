@@ -12,7 +12,11 @@ use super::plan::EncodedTransaction;
 use super::{Calls, TransactionError};
 use crate::actor::call::ask_log::{AskLog, Effect, Fate, LoggedAsk, WatchedAsk};
 use crate::actor::call::caller_scope::{NotACall, NotSentUseScope, keep_caller};
+use crate::actor::call::kind::CallKey;
+use crate::actor::call::message_context::{MessageContext, request_keys};
 use crate::actor::call::origin::Origin;
+use crate::actor::call::request_attempt::RequestAttempt;
+use crate::actor::call::request_keys::RequestScope;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::current;
 use crate::actor::{AskFault, Ticket};
@@ -127,12 +131,12 @@ impl<T, E> Transaction<T, E> {
                           from a saga, or with `ctx.pipe`";
             return Err(TransactionError::Unsupported(reason.into()));
         }
-        let key = self.key;
-        #[cfg(feature = "http")]
-        let key = key.or_else(|| {
-            let keys = crate::actor::call::message_context::request_keys()?;
-            Some(keys.for_transaction(encoded.identify()))
-        });
+        let (key, attempt) = match self.key {
+            Some(key) => (Some(key), None),
+            None => {
+                key_of_route(&mut encoded).map_or((None, None), |key| (Some(key.text), key.attempt))
+            }
+        };
         let log = AskLog::current().filter(|log| key.is_none() || log.is_of_route());
         let logged = log.map(|log| LoggedAsk::new(log, "transaction", Effect::UnlessRefused));
         let mut logged = logged.map(WatchedAsk::Logged);
@@ -158,9 +162,8 @@ impl<T, E> Transaction<T, E> {
         let deadline = timeout.map(|limit| time::later(time::now(), limit));
         call.deadline = deadline;
         let asked = async {
-            coordinator
-                .send(call, deadline.map(TimeBudget::until))
-                .await?;
+            let sending = coordinator.send(call, deadline.map(TimeBudget::until));
+            in_attempt(sending, attempt).await?;
             reply.await
         };
         let stored = match timeout {
@@ -183,6 +186,26 @@ impl<T, E> Transaction<T, E> {
         }
         result
     }
+}
+
+/// Returns the key of a transaction that a hand-written route runs for a request that has one.
+fn key_of_route<T, E>(encoded: &mut EncodedTransaction<T, E>) -> Option<CallKey> {
+    let keys = request_keys()?;
+    let calls = encoded.identify();
+    Some(keys.for_transaction(calls, encoded.arguments_hash()))
+}
+
+/// Sends the attempt of a route's transaction in the context, which reaches all of its grains.
+fn in_attempt<'a, R: 'a>(
+    sending: BoxFuture<'a, R>,
+    attempt: Option<RequestAttempt>,
+) -> BoxFuture<'a, R> {
+    let Some(attempt) = attempt else {
+        return sending;
+    };
+    let context = MessageContext::current().unwrap_or_default();
+    let context = context.with_request(RequestScope::Relayed(attempt));
+    Box::pin(context.around(sending))
 }
 
 impl<T: Send + 'static, E: Send + 'static> IntoFuture for Transaction<T, E> {

@@ -4,9 +4,10 @@ use std::convert::identity;
 
 use bytes::Bytes;
 
+use super::attempts::{diverged, report};
 use super::{CallStep, reply_with};
 use crate::actor::call::kind::CallKey;
-use crate::actor::call::request_keys::RouteCall;
+use crate::actor::call::request_attempt::History;
 use crate::actor::meter::Measure;
 use crate::actor::step::output::{OpenReply, Output, Verdict};
 use crate::actor::step::ticket::uncertain;
@@ -14,7 +15,7 @@ use crate::actor::{AskFault, InboundCall, ReplySink, StoreError, StoreErrorKind}
 use crate::base::limits::IDEMPOTENCY_REPLY_BYTES;
 use crate::base::text::Sanitized;
 use crate::persistence::entity::Entity;
-use crate::persistence::entity::proto::{Handled, Key, diverged, used_by_another_caller};
+use crate::persistence::entity::proto::{Handled, Key, used_by_another_caller};
 use crate::persistence::keys::http_key;
 use crate::persistence::keys::key_scope::KeyScope;
 use crate::persistence::records::digest::Digest;
@@ -36,17 +37,17 @@ pub(super) fn admit_keyed(
         return;
     };
     let earlier = entity.core().admit_key(&key);
-    let place = RouteCall::of(given);
     let earlier = match earlier {
         Ok(earlier) => earlier,
-        Err(error) if place.is_some() => return refuse_for_route(entity, call, &error),
         Err(error) => return refuse_keyed(entity, call, error),
     };
-    if let Some(place) = place {
-        let digest = http_key::route_digest(given, &place, || {
-            entity.methods.canonical(call.method, &call.body)
-        });
-        return admit_for_route(entity, key, earlier, (place, digest), call, decode);
+    if let Some(attempt) = &given.attempt {
+        let history = attempt.history();
+        let digest = http_key::route_digest(given, history);
+        return match earlier {
+            Some(earlier) => repeat_for_route(entity, &key, earlier, (history, &digest), call),
+            None => run(entity, key, Some(digest), call, decode),
+        };
     }
     let arguments = http_key::request_digest(given).or_else(|| {
         let canonical = entity.methods.canonical(call.method, &call.body)?;
@@ -82,77 +83,31 @@ fn run(
     }
 }
 
-/// Admits a call whose key is derived from the request of a hand-written route.
-fn admit_for_route(
+/// Replies to a repeated call whose key is derived from the request of a hand-written route.
+fn repeat_for_route(
     entity: &Entity,
-    key: Key,
-    earlier: Option<Handled>,
-    (place, digest): (RouteCall, Digest),
+    key: &Key,
+    earlier: Handled,
+    (history, digest): (&History, &Digest),
     mut call: InboundCall,
-    decode: &mut dyn FnMut(InboundCall) -> bool,
 ) {
-    let Some(earlier) = earlier else {
-        return run(entity, key, Some(digest), call, decode);
-    };
     let first = earlier.record.arguments.as_ref();
-    let has_other_hash = first.is_some_and(|first| first.differs(&digest, || false));
-    let has_other_arguments = first.is_some_and(|first| first.differs(&digest, || true));
-
-    let error = match place {
-        RouteCall::Relayed if has_other_hash => relayed_again(key.handler.name),
-        // The key is that of an earlier call in the same attempt.
-        RouteCall::Relayed => {
-            call.sink = Some(Box::new(KeyedSink::new(entity, None, call.sink.take())));
-            decode(call);
-            return;
-        }
-        RouteCall::Numbered { .. } if has_other_hash => already_handled(key.handler.name),
-        RouteCall::Numbered {
-            is_first,
-            diverged: note,
-        } => {
-            if has_other_arguments {
-                let cx = entity.context();
-                entity.core().note_divergence(&cx, &key, note);
-            }
-            // A route that makes only one call may add a time or a new ID to its arguments.
-            if is_first || !has_other_arguments {
-                return KeyedSink::new(entity, None, call.sink.take()).repeat(earlier);
-            }
-            diverged(key.handler.name)
-        }
+    let has_other_request = first.is_some_and(|first| first.differs(digest, || false));
+    let has_other_history = first.is_some_and(|first| first.differs(digest, || true));
+    // A route that makes only one call may add a time or a new ID to its arguments.
+    let error = if has_other_request {
+        already_handled(key.handler.name)
+    } else if has_other_history && history.count() > 1 {
+        diverged(key.handler.name)
+    } else {
+        return KeyedSink::new(entity, None, call.sink.take()).repeat(earlier);
     };
-    refuse_for_route(entity, call, &error);
-}
-
-/// The client gets only `key-reused`, so the log names the fix.
-fn refuse_for_route(entity: &Entity, call: InboundCall, error: &StoreError) {
-    if error.kind() == StoreErrorKind::KeyReused {
-        entity
-            .system
-            .count(Measure::KEY_REUSE, entity.actor.type_name(), 1);
-        if let Some(line) = entity.line_for_failure("repeated request") {
-            tracing::warn!(
-                entity = ?entity.path(),
-                error = %Sanitized(error),
-                omitted = line.omitted,
-                "refusing a call of a repeated HTTP request"
-            );
-        }
-    }
-    refuse_keyed(entity, call, entity.named(error));
+    report(entity, &error);
+    refuse_keyed(entity, call, entity.named(&error));
 }
 
 fn already_handled(method: &str) -> StoreError {
     let detail = format!("`{method}` has already handled this key");
-    StoreError::new(StoreErrorKind::KeyReused, detail)
-}
-
-fn relayed_again(method: &str) -> StoreError {
-    let detail = format!(
-        "an earlier attempt at the same HTTP request has already called `{method}` through another actor; call it from \
-         the route itself, give the call its own idempotency key, or mark the handler `idempotent`"
-    );
     StoreError::new(StoreErrorKind::KeyReused, detail)
 }
 

@@ -1,5 +1,6 @@
 //! Opens keyed calls, stored calls, reports and transactions, and receives their replies.
 
+pub(super) mod attempts;
 pub(super) mod failures;
 pub(super) mod keyed;
 pub(super) mod stored;
@@ -15,9 +16,8 @@ use super::proto::{Key, ReplyStep};
 use super::transaction::join::admit_transaction;
 use crate::actor::call::kind::CallKind;
 use crate::actor::call::origin::Origin;
-use crate::actor::call::request_keys::RouteCall;
-use crate::actor::step::StepNumber;
 use crate::actor::step::output::{ClaimOutcome, Output, Verdict};
+use crate::actor::step::{Incoming, StepNumber};
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, Ticket};
 use crate::persistence::keys::key_scope::KeyScope;
 use crate::persistence::records::stored_call::StoredCall;
@@ -32,37 +32,52 @@ fn key_of(entity: &Entity, call: &InboundCall) -> Option<Key> {
     entity.core().key_in(entity.methods, call, scope.as_ref())
 }
 
-/// Returns `false` if the store must be read before `call` can be opened.
-pub(super) fn is_known(entity: &Entity, call: &InboundCall) -> bool {
-    if call.is_late() {
-        return true;
+/// Returns the key of the message's call together with that of its note.
+fn keys_of(entity: &Entity, incoming: Incoming<'_>) -> Option<Key> {
+    let key = incoming.call.and_then(|call| key_of(entity, call));
+    match incoming.note {
+        Some(note) => Some(entity.core().note_key(note).together_with(key)),
+        None => key,
     }
-    if *call.kind() == CallKind::TaskReport {
-        return Report::record_name(&call.body).is_none_or(|name| entity.core().pin_task(name));
-    }
-    key_of(entity, call).is_none_or(|key| entity.core().pin_key(key))
 }
 
-/// Adds the key or the task of `call` to the next lookup.
-pub(super) fn add_to_lookup(entity: &Entity, call: &InboundCall) {
-    if call.is_late() {
-        return;
-    }
-    if *call.kind() == CallKind::TaskReport {
-        if let Some(name) = Report::record_name(&call.body) {
-            entity.core().want_task(name);
+/// Returns `false` if the store must be read before the message can be opened.
+pub(super) fn is_known(entity: &Entity, incoming: Incoming<'_>) -> bool {
+    match incoming.call {
+        Some(call) if call.is_late() => true,
+        Some(call) if *call.kind() == CallKind::TaskReport => {
+            Report::record_name(&call.body).is_none_or(|name| entity.core().pin_task(name))
         }
-    } else if let Some(key) = key_of(entity, call) {
-        entity.core().want_key(key);
+        _ => keys_of(entity, incoming).is_none_or(|key| entity.core().pin_key(key)),
     }
 }
 
-/// Returns `true` if `call` is part of a transaction that may extend the entity's chain now.
-pub(super) fn poll_chain(entity: &Entity, call: &InboundCall) -> bool {
-    if !call.kind().is_transaction() {
+/// Adds the keys or the task of the message to the next lookup.
+pub(super) fn add_to_lookup(entity: &Entity, incoming: Incoming<'_>) {
+    match incoming.call {
+        Some(call) if call.is_late() => {}
+        Some(call) if *call.kind() == CallKind::TaskReport => {
+            if let Some(name) = Report::record_name(&call.body) {
+                entity.core().want_task(name);
+            }
+        }
+        _ => {
+            if let Some(key) = keys_of(entity, incoming) {
+                entity.core().want_key(key);
+            }
+        }
+    }
+}
+
+/// Returns `true` if the message is part of a transaction that may extend the entity's chain now.
+pub(super) fn poll_chain(entity: &Entity, incoming: Incoming<'_>) -> bool {
+    if !incoming
+        .call
+        .is_some_and(|call| call.kind().is_transaction())
+    {
         return false;
     }
-    let key = key_of(entity, call);
+    let key = keys_of(entity, incoming);
     let mut core = entity.core();
     !core.waits().turn.is_queued() && core.poll_chain(key.as_ref(), entity.contests())
 }
@@ -70,14 +85,11 @@ pub(super) fn poll_chain(entity: &Entity, call: &InboundCall) -> bool {
 /// Returns the plain call that opening `call` would pass to a handler.
 pub(super) fn peek(entity: &Entity, call: &InboundCall) -> Option<InboundCall> {
     let key = key_of(entity, call);
-    // The calls that are relayed for one attempt at a request share a key, and each of them runs.
-    let is_relayed = matches!(call.kind(), CallKind::Keyed(given)
-        if matches!(RouteCall::of(given), Some(RouteCall::Relayed)));
     let mut core = entity.core();
     if let Some(key) = key
         && !core
             .earlier_call(&key)
-            .is_ok_and(|earlier| earlier.is_none() || is_relayed)
+            .is_ok_and(|earlier| earlier.is_none())
     {
         return None;
     }

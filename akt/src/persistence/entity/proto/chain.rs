@@ -131,6 +131,8 @@ struct Unresolved {
     step: StepNumber,
     /// The record name of its idempotency key.
     key: Option<Bytes>,
+    /// The record name of its note of an attempt at an HTTP request.
+    note: Option<Bytes>,
     progress: Progress,
     /// The size of its write and of its copy of the fields.
     bytes: usize,
@@ -180,7 +182,7 @@ impl Chain {
     pub(super) fn has_key(&self, name: &Bytes) -> bool {
         self.parts
             .iter()
-            .any(|part| part.key.as_ref() == Some(name))
+            .any(|part| part.key.as_ref() == Some(name) || part.note.as_ref() == Some(name))
     }
 
     fn has_capacity(&self) -> bool {
@@ -315,6 +317,7 @@ impl Core {
         self.chain.parts.push_back(Unresolved {
             step: number,
             key: part.call.key.as_ref().map(|key| key.stored().name.clone()),
+            note: step.changes.attempt_note(),
             progress: Progress::Running,
             bytes: 0,
             reminders: Vec::new(),

@@ -10,6 +10,7 @@ use super::numbers::EventNumber;
 use super::pipeline::Submission;
 use super::reminders::{KeepsTick, has_ended, is_reminder};
 use crate::actor::step::StepNumber;
+use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{IndexChange, Record, RecordId, Snapshot, Write};
 
@@ -148,6 +149,12 @@ impl Changes {
     /// Returns the names of the records that are put or deleted.
     pub(crate) fn record_names(&self) -> impl Iterator<Item = &Bytes> {
         self.records.keys()
+    }
+
+    /// Returns the name of the note of an attempt at an HTTP request. A step puts at most one.
+    pub(super) fn attempt_note(&self) -> Option<Bytes> {
+        let mut put = self.records.values().flatten().map(|record| &record.name);
+        put.find(|name| KeyRecord::is_attempt_note(name)).cloned()
     }
 
     /// Returns `true` if the record is put or deleted.

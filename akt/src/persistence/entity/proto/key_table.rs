@@ -14,7 +14,7 @@ use crate::actor::StoreError;
 use crate::actor::step::StepNumber;
 use crate::actor::step::methods::{Handler, MethodTable};
 use crate::base::limits::{IDEMPOTENCY_HASHES, RETRY_KEYS_PER_TASK};
-use crate::persistence::records::format::TRANSACTION_METHOD;
+use crate::persistence::records::format::{ATTEMPT_METHOD, TRANSACTION_METHOD};
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
 use crate::wire::MethodId;
@@ -28,6 +28,8 @@ pub(crate) struct Keys {
     /// The key of the call that is about to be handled. It must stay known until then.
     pinned: Option<Bytes>,
     pinned_alias: Option<Box<Key>>,
+    /// The note of an attempt that the running step has replaced, with its name. The store may not have it yet.
+    replaced: Option<Box<(Bytes, Handled)>>,
     /// The keys for the next lookup.
     wanted: Vec<Key>,
     is_looking_up: bool,
@@ -124,16 +126,31 @@ impl Keys {
     }
 
     pub(super) fn handler(&mut self, methods: &MethodTable, id: MethodId) -> Option<Arc<Handler>> {
-        let answers = |handler: &&Arc<Handler>| handler.id == id || handler.aliases.contains(&id);
-        if let Some(handler) = self.handlers.iter().find(answers) {
-            return Some(Arc::clone(handler));
+        // A caller can name any method, and must not reach the notes of attempts.
+        match id {
+            ATTEMPT_METHOD => return None,
+            TRANSACTION_METHOD => return Some(self.pseudo_handler(id)),
+            _ => {}
         }
-        let handler = Arc::new(match id {
-            TRANSACTION_METHOD => Handler::absent(id),
-            id => methods.find(id)?,
-        });
+        self.known_handler(id)
+            .or_else(|| Some(self.register(methods.find(id)?)))
+    }
+
+    /// Returns what takes the place of a handler in the names of keys that belong to none.
+    pub(super) fn pseudo_handler(&mut self, id: MethodId) -> Arc<Handler> {
+        self.known_handler(id)
+            .unwrap_or_else(|| self.register(Handler::absent(id)))
+    }
+
+    fn known_handler(&self, id: MethodId) -> Option<Arc<Handler>> {
+        let answers = |handler: &&Arc<Handler>| handler.id == id || handler.aliases.contains(&id);
+        self.handlers.iter().find(answers).cloned()
+    }
+
+    fn register(&mut self, handler: Handler) -> Arc<Handler> {
+        let handler = Arc::new(handler);
         self.handlers.push(Arc::clone(&handler));
-        Some(handler)
+        handler
     }
 
     /// Returns `None` if only the store knows.
@@ -204,6 +221,7 @@ impl Keys {
         }
         self.pinned = None;
         self.pinned_alias = None;
+        self.replaced = None;
         let is_kept = match self.known.get(&key.name) {
             Some(Known::Handled(call)) => !call.is_stored || key.is_shared(),
             Some(Known::Absent) => key.is_shared(),
@@ -215,7 +233,10 @@ impl Keys {
     }
 
     pub(super) fn insert(&mut self, key: &Key, call: Handled) {
-        self.known.insert(key.name.clone(), Known::Handled(call));
+        let earlier = self.known.insert(key.name.clone(), Known::Handled(call));
+        if let Some(Known::Handled(earlier)) = earlier {
+            self.replaced = Some(Box::new((key.name.clone(), earlier)));
+        }
         match &mut self.rest {
             Rest::Nothing => {}
             Rest::Hashes(hashes) if hashes.len() < IDEMPOTENCY_HASHES => {
@@ -237,6 +258,14 @@ impl Keys {
 
     pub(crate) fn remove(&mut self, name: &Bytes) {
         self.known.remove(name);
+    }
+
+    /// Takes back the [insertion](Self::insert) of the running step.
+    pub(super) fn revert(&mut self, name: &Bytes) {
+        match self.replaced.take_if(|replaced| replaced.0 == *name) {
+            Some(replaced) => drop(self.known.insert(replaced.0, Known::Handled(replaced.1))),
+            None => self.remove(name),
+        }
     }
 
     /// Forgets the keys of a step that is not committed.
@@ -280,13 +309,14 @@ impl std::hash::Hash for Keys {
             rest,
             pinned,
             pinned_alias,
+            replaced,
             wanted,
             is_looking_up,
             handlers,
             retry_keys,
         } = self;
         let known: std::collections::BTreeMap<_, _> = known.iter().collect();
-        (known, rest, pinned, pinned_alias, wanted).hash(hasher);
+        (known, rest, pinned, pinned_alias, replaced, wanted).hash(hasher);
         (is_looking_up, handlers.len(), retry_keys).hash(hasher);
     }
 }

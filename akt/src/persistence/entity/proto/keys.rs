@@ -11,7 +11,7 @@ use super::key_table::{Handled, Known};
 use super::step::ReplyStep;
 use super::{Context, Core};
 use crate::actor::call::kind::CallKind;
-use crate::actor::call::request_keys::RouteCall;
+use crate::actor::call::request_attempt::AttemptNote;
 use crate::actor::step::StepNumber;
 use crate::actor::step::methods::{Handler, MethodTable};
 use crate::actor::{InboundCall, StoreError, StoreErrorKind};
@@ -21,7 +21,7 @@ use crate::persistence::keys::http_key;
 use crate::persistence::keys::key_scope::{KeyScope, Owner};
 use crate::persistence::keys::retry_keys::RetryKeys;
 use crate::persistence::records::digest::Digest;
-use crate::persistence::records::format::TRANSACTION_METHOD;
+use crate::persistence::records::format::{ATTEMPT_METHOD, TRANSACTION_METHOD};
 use crate::persistence::records::key_record::KeyRecord;
 #[cfg(feature = "saga")]
 use crate::persistence::records::record_kind::RecordKind;
@@ -48,8 +48,6 @@ enum Role {
     Unscoped {
         may_get_reply: bool,
     },
-    /// The note that the calls of a route have [diverged](Core::note_divergence). Its record refuses the call.
-    Divergence,
 }
 
 impl Key {
@@ -84,19 +82,17 @@ impl Key {
         self
     }
 
-    /// Makes the call also look for the note that the calls of its route have diverged.
-    fn unless_diverged(self, note: Bytes) -> Self {
-        let note = Self::new(Arc::clone(&self.handler), note);
+    /// Returns the names that are looked up together for a message whose note has this key, and whose call has `other`.
+    pub(crate) fn together_with(self, other: Option<Self>) -> Self {
         Self {
-            role: Role::Divergence,
-            alias: Some(Box::new(self)),
-            ..note
+            alias: other.map(Box::new),
+            ..self
         }
     }
 
     /// Returns `true` if the next calls are likely to look up the same name.
     pub(super) fn is_shared(&self) -> bool {
-        matches!(self.role, Role::Divergence)
+        self.handler.id == ATTEMPT_METHOD
     }
 
     pub(crate) fn spellings(&self) -> impl Iterator<Item = &Self> {
@@ -112,7 +108,6 @@ impl Key {
     fn repeated(&self, earlier: &Handled) -> Result<Option<Handled>, StoreError> {
         match (self.role, earlier.record.owner) {
             (Role::Own(own), Some(owner)) if own != owner => Err(used_by_another_caller()),
-            (Role::Divergence, _) => Err(diverged(self.handler.name)),
             (Role::Own(_), _) => Ok(Some(earlier.clone())),
             (Role::Unscoped { .. }, Some(_)) => Ok(None),
             (Role::Unscoped { may_get_reply }, None) => {
@@ -157,14 +152,6 @@ pub(crate) fn used_by_another_caller() -> StoreError {
     )
 }
 
-pub(crate) fn diverged(method: &str) -> StoreError {
-    let detail = format!(
-        "a repeated HTTP request calls `{method}` of this grain several times, with other arguments or in another \
-         order than at first; derive both from the request alone, or give each call its own idempotency key"
-    );
-    StoreError::new(StoreErrorKind::KeyReused, detail)
-}
-
 impl Core {
     /// Leaves it to the store to know the keys that no step has yet to write. No write may be in flight.
     pub(super) fn forget_written_keys(&mut self) {
@@ -192,28 +179,36 @@ impl Core {
             }
             _ => return None,
         };
-        let key = match scope {
+        Some(match scope {
             Some(scope) => key.in_scope(scope),
             None => key,
-        };
-        if let CallKind::Keyed(given) = call.kind()
-            && let Some(RouteCall::Numbered {
-                is_first: false,
-                diverged,
-            }) = RouteCall::of(given)
-        {
-            return Some(key.unless_diverged(diverged));
-        }
-        Some(key)
+        })
     }
 
-    /// Stores that a retry of a route has called the handler of `key` with other arguments. It may have added a
-    /// time, or have reordered its calls, so nothing tells which of its further calls have been handled.
-    pub(crate) fn note_divergence(&mut self, cx: &Context<'_>, key: &Key, note: Bytes) {
-        let note = Key::new(Arc::clone(&key.handler), note);
-        self.add_key(cx, note.clone(), None, None);
-        if let Some(call) = self.keys.handled_mut(&note) {
-            call.running = None;
+    /// Returns the key under which `note` is stored. It has no scope, because any actor can relay a call.
+    pub(crate) fn note_key(&mut self, note: &AttemptNote) -> Key {
+        Key::new(self.keys.pseudo_handler(ATTEMPT_METHOD), note.text.clone())
+    }
+
+    /// Ends the lookup of a note, and adds any `history` to the running step. Unlike a call's key, it replaces an earlier one.
+    pub(crate) fn admit_note(&mut self, cx: &Context<'_>, key: Key, history: Option<Bytes>) {
+        self.keys.consume(&key);
+        if history.is_some() {
+            let record = KeyRecord {
+                history,
+                ..KeyRecord::default()
+            };
+            self.put_key(cx, key, record);
+        }
+    }
+
+    /// Takes back the note of a step that its handler's failure discards, so that any attempt can run it again.
+    pub(crate) fn release_note(&mut self) {
+        if self.is_discarding(self.current())
+            && let Some(name) = self.step.changes.attempt_note()
+        {
+            self.keys.revert(&name);
+            self.revert_call_record(&name);
         }
     }
 
@@ -276,7 +271,16 @@ impl Core {
         arguments: Option<Digest>,
         reply: Option<Bytes>,
     ) {
-        let mut key = key;
+        let record = KeyRecord {
+            arguments,
+            reply,
+            ..KeyRecord::default()
+        };
+        self.put_key(cx, key, record);
+    }
+
+    /// Completes `record` with its age and its owner.
+    fn put_key(&mut self, cx: &Context<'_>, mut key: Key, record: KeyRecord) {
         while let Some(next) = key.alias {
             key = *next;
         }
@@ -293,18 +297,16 @@ impl Core {
 
         let record = KeyRecord {
             time: Some(end.unwrap_or(cx.now)),
-            arguments,
             has_max_age: cx.expires_keys,
-            reply,
-            had_large_reply: false,
             owner: Some(owner),
-            precedes_rename: false,
+            ..record
         };
         for record in key.records(cx.id, &record) {
             self.step.changes.put(record);
         }
+        let awaits_reply = record.reply.is_none() && record.history.is_none();
         let call = Handled {
-            running: record.reply.is_none().then_some(self.steps.current()),
+            running: awaits_reply.then_some(self.steps.current()),
             record,
             is_stored: false,
         };
@@ -364,7 +366,7 @@ impl Core {
         self.step.changes.revert_puts(|record| {
             let is_key = RecordKind::Key.matches(&record.name) && record.due.is_none();
             if is_key {
-                self.keys.remove(&record.name);
+                self.keys.revert(&record.name);
             }
             is_key
         });

@@ -17,7 +17,8 @@
 //!    [`Core::poll_chain`]. After an abort, [`Core::begin_undo`] and [`Core::finish_undo`] come first.
 //! 2. It opens the message, if that needs the gate. A keyed call takes [`Core::pin_key`], a lookup if
 //!    the key is unknown, [`Core::admit_key`] and [`Core::add_key`]. A reminder or a durable send takes
-//!    [`Core::admit_due`], and a transaction takes [`Core::join`].
+//!    [`Core::admit_due`], and a transaction takes [`Core::join`]. A call for an HTTP request also takes
+//!    [`Core::admit_note`].
 //! 3. It calls [`Core::allow_discard`] if the handler's error may discard the step, and then
 //!    [`Core::begin_step`] and [`Core::set_baseline`].
 //! 4. The handler adds changes and outputs in any order, for example with [`Core::stage`],
@@ -64,7 +65,7 @@ pub(crate) use self::changes::{Changes, write_size};
 pub(crate) use self::idle::IdleCore;
 use self::inbox::Inbox;
 pub(crate) use self::key_table::{Handled, Keys, Known};
-pub(crate) use self::keys::{Key, Lookup, diverged, used_by_another_caller};
+pub(crate) use self::keys::{Key, Lookup, used_by_another_caller};
 pub(crate) use self::numbers::{Epoch, EventNumber, Sequence};
 pub(crate) use self::outputs::Decided;
 use self::outputs::Outputs;

@@ -3,7 +3,7 @@
 //! The cell has one savepoint, so it continues only after a handler that has changed nothing in it.
 //! Any other message or work waits for the outcomes, and no transaction overtakes it.
 
-use super::with_gated_call;
+use super::requests::with_incoming;
 use crate::actor::cell::backlog::Reason;
 use crate::actor::cell::turn::{Next, Turn};
 use crate::actor::step::Until;
@@ -16,11 +16,12 @@ impl Turn<'_> {
         }
         self.dequeue_ahead(1);
         let gate = self.gate();
+        let base = self.base();
         let next = self
             .work_if_any()
             .and_then(|work| work.backlog.ready_mut().next());
         let can_continue = gate.zip(next).map(|(gate, message)| {
-            with_gated_call(&mut **message, |call| gate.poll(Until::Chained(call))) == Some(true)
+            with_incoming(&mut **message, base, |it| gate.poll(Until::Chained(it))) == Some(true)
         });
         match can_continue {
             Some(true) => {

@@ -5,6 +5,7 @@ mod admission;
 mod chain;
 mod claim;
 mod outage;
+mod requests;
 #[cfg(feature = "cluster")]
 mod subscribers;
 mod trace;
@@ -15,6 +16,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use self::abort::Savepoint;
+use self::requests::{attempt_note, has_own_key, with_incoming};
 use self::trace::CommitTrace;
 pub(in crate::actor::cell) use self::vtable::DurableVTable;
 use crate::actor::call::kind::CallKind;
@@ -34,7 +36,9 @@ use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
 use crate::actor::step::ticket::{Gated, Ticket};
 use crate::actor::step::undo_check::UndoCheck;
-use crate::actor::step::{Access, Fact, Gate, Status, StepNumber, StoredState, Until};
+use crate::actor::step::{
+    Access, AttemptVerdict, Fact, Gate, Status, StepNumber, StoredState, Until,
+};
 use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{DeadLetter, DeadLetterReason};
@@ -245,10 +249,11 @@ impl Turn<'_> {
     /// Defers a call that the gate cannot open before it has read the store, and returns `true`
     /// if it did. The messages behind it are dequeued too, so that one read serves all of them.
     pub(super) fn defer_for_gate(&mut self, message: &mut dyn AnyMessage, origin: Origin) -> bool {
+        let base = self.base();
         let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
             return false;
         };
-        if with_gated_call(message, |call| session.gate.poll(Until::Known(call))) != Some(false) {
+        if with_incoming(message, base, |it| session.gate.poll(Until::Known(it))) != Some(false) {
             return false;
         }
         let gate = Arc::clone(&session.gate);
@@ -257,7 +262,7 @@ impl Turn<'_> {
         gate.look_up(&mut |visit| {
             if let Some(work) = self.work_if_any() {
                 for message in work.backlog.ready_mut().take(STORE_PAGE) {
-                    with_gated_call(&mut **message, visit);
+                    with_incoming(&mut **message, base, visit);
                 }
             }
         });
@@ -391,45 +396,13 @@ impl Turn<'_> {
         let (Some(ticket), Some(durability)) = (self.ticket(), &self.vtable().durable) else {
             return false;
         };
-        let mut is_decoded = true;
-        let mut saves_state = false;
-        let mut is_opened = false;
-        if let Some(mut call) = message.take_inbound() {
-            // The other grains of a transaction must see the same caller.
-            if call.kind().is_transaction()
-                && let Some(context) = self.extras().context.clone()
-            {
-                call.extras.get_or_insert_default().context = Some(context);
-            }
-            is_decoded = false;
-            let gate = call.kind().needs_gate().then(|| self.gate()).flatten();
-            let refusal = refusal_of(&call, authorization, durability);
-            let mut decode = |call: InboundCall| {
-                if let Some(fault) = refusal.clone() {
-                    call.refuse(fault);
-                    return false;
-                }
-                is_decoded = decode_into(message, call, self.base());
-                is_decoded
-            };
-            if let Some(gate) = gate {
-                is_opened = true;
-                saves_state = gate.saves_state(&call);
-                gate.open(*call, &mut decode);
-            } else {
-                decode(*call);
-            }
-        }
-        if !is_decoded {
-            if saves_state {
-                self.prepare_step(Access::Write, false);
-            }
+        let Some(runs_once) = self.open_message(message, authorization, durability) else {
             drop(self.end_step(Ok(())));
             return false;
-        }
+        };
         let is_read_only = (durability.admit)(message, Some(&ticket));
-        // The handler runs once for its key, or its own state decides what it repeats.
-        if (is_opened || !is_read_only)
+        // The state of any other handler that writes decides what it repeats.
+        if (runs_once || !is_read_only)
             && let Some(context) = &mut self.extras().context
         {
             context.leave_request();
@@ -446,6 +419,84 @@ impl Turn<'_> {
         };
         self.prepare_step(access, true);
         true
+    }
+
+    /// Leaves a decoded message in place, and returns whether a retry of its caller cannot run its handler again.
+    /// Returns `None` if no handler must run.
+    fn open_message(
+        &mut self,
+        message: &mut dyn AnyMessage,
+        authorization: Authorization,
+        durability: &DurableVTable,
+    ) -> Option<bool> {
+        let base = self.base();
+        let context = self.extras_if_any().and_then(|it| it.context.as_ref());
+        let note = attempt_note(message, context, base);
+        let gate = if note.is_some() { self.gate() } else { None };
+        let judged = gate.zip(note).map(|(gate, note)| {
+            let verdict = gate.judge_attempt(&note);
+            (gate, note, verdict)
+        });
+        let repeat = match &judged {
+            Some((_, _, AttemptVerdict::Refused(error))) => Some(error.clone()),
+            _ => None,
+        };
+
+        let mut is_decoded = false;
+        let mut is_refused = false;
+        let mut has_key = false;
+        if let Some(mut call) = message.take_inbound() {
+            has_key = matches!(call.kind(), CallKind::Keyed(_));
+            self.share_context(&mut call);
+            let refusal = refusal_of(&call, authorization, durability);
+            let refusal = refusal.or(repeat.map(AskFault::Store));
+            self.open_call(*call, &mut |call| {
+                is_refused = refusal.is_some();
+                match refusal.clone() {
+                    Some(fault) => call.refuse(fault),
+                    None => is_decoded = decode_into(message, call, base),
+                }
+                is_decoded
+            });
+        } else if let Some(error) = repeat {
+            is_refused = true;
+            self.reject(message, error);
+        } else {
+            is_decoded = true;
+        }
+
+        if let Some((gate, note, verdict)) = &judged {
+            let applies = match verdict {
+                AttemptVerdict::Refused(_) => is_refused,
+                AttemptVerdict::New | AttemptVerdict::Known => is_decoded,
+            };
+            gate.apply_attempt(note, applies.then_some(verdict));
+        }
+        is_decoded.then_some(has_key || judged.is_some())
+    }
+
+    fn open_call(&mut self, call: InboundCall, decode: &mut dyn FnMut(InboundCall) -> bool) {
+        let Some(gate) = call.kind().needs_gate().then(|| self.gate()).flatten() else {
+            decode(call);
+            return;
+        };
+        let saves_state = gate.saves_state(&call);
+        gate.open(call, decode);
+        if saves_state {
+            self.prepare_step(Access::Write, false);
+        }
+    }
+
+    /// Lets the other grains of a transaction see the same caller, and the same request unless a key makes that unnecessary.
+    fn share_context(&mut self, call: &mut InboundCall) {
+        if call.kind().is_transaction()
+            && let Some(context) = &mut self.extras().context
+        {
+            if has_own_key(call, Some(context)) {
+                context.leave_request();
+            }
+            call.extras.get_or_insert_default().context = Some(context.clone());
+        }
     }
 
     /// Offers a call for the gate to the `#[on(call)]` hook.

@@ -22,6 +22,10 @@ pub(in crate::actor::cell) struct DurableVTable {
     /// Returns whether the handler can return an error with the status 500 or 503.
     pub(super) may_fail: fn(&mut dyn AnyMessage) -> bool,
     pub(super) options: fn(InboundCall) -> Option<HandlerOptions>,
+    /// Returns the name of the handler, unless it is safe to repeat.
+    pub(super) changing_method: fn(&mut dyn AnyMessage) -> Option<&'static str>,
+    /// Like `changing_method`, for a plain call that it decodes and drops.
+    pub(super) changing_call: fn(InboundCall) -> Option<&'static str>,
 }
 
 impl DurableVTable {
@@ -43,6 +47,8 @@ impl DurableVTable {
             admit: admit::<A::Protocol>,
             may_fail: may_fail::<A::Protocol>,
             options: |call| Some(A::Protocol::decode(call).ok()?.manner()),
+            changing_method: |message| changing(downcast::<A::Protocol>(message).as_ref()?),
+            changing_call: |call| changing(&A::Protocol::decode(call).ok()?),
         })
     }
 }
@@ -59,6 +65,11 @@ fn admit<P: Protocol>(message: &mut dyn AnyMessage, ticket: Option<&Ticket>) -> 
         ticket.inspect(|ticket| message.gate_reply(ticket));
         message.is_read_only()
     })
+}
+
+fn changing<P: Protocol>(message: &P) -> Option<&'static str> {
+    let is_repeatable = message.is_special() || message.only_reads() || message.is_idempotent();
+    (!is_repeatable).then(|| message.method())
 }
 
 fn may_fail<P: Protocol>(message: &mut dyn AnyMessage) -> bool {
