@@ -47,8 +47,9 @@ impl Api {
     ///
     /// If the request has an `Idempotency-Key`, the route's transactions and its calls that can change a durable grain
     /// get keys that are derived from it, unless they have their own. A durable actor refuses the repeat of any other call
-    /// that is made for the request, such as that of a spawned task. So a repeated request has one effect. A route that
-    /// fails with 503 after a call that may have taken effect responds with 504 `outcome-unknown` instead.
+    /// that is made for the request, such as that of a spawned task. So a repeated request has one effect. A retry must
+    /// make the same calls with the same arguments, or they fail with `KeyReused`. A route that fails with 503 after a call
+    /// that may have taken effect responds with 504 `outcome-unknown` instead.
     ///
     /// The whole body is read before the handler runs, within the [`body_limit`](Self::body_limit). A handler
     /// that exceeds the [`timeout`](Self::timeout) is dropped with 504, and one that panics gets 500. A 400 with

@@ -176,7 +176,7 @@ pub(super) fn route_keys(
     let Some(mut key) = idempotency_key(&parts.headers, KeyUse::Stored, caller)? else {
         return Ok(None);
     };
-    // The route may add a time or a new ID to the arguments, so the requests are compared instead.
+    // Another request under the same key is refused even if its route makes the same calls.
     let mut digest = Context::new(&SHA256);
     digest.update(format!("{} {}\n", parts.method, parts.uri).as_bytes());
     digest.update(body);

@@ -41,6 +41,7 @@ pub(crate) fn serialize<P: WireProtocol>(
 }
 
 /// Gives a call to the durable grain `target` a key, if a hand-written route makes it for a request that has one.
+/// It refuses a tell that needs a key and cannot have one.
 #[cfg(feature = "remote")]
 #[inline]
 pub(crate) fn with_request_key<P: WireProtocol>(
@@ -60,8 +61,15 @@ pub(crate) fn with_request_key<P: WireProtocol>(
     if message.is_special() || (message.only_reads() && !P::DECLARED) {
         return Ok(message);
     }
-    // An ask logs itself, with its outcome.
     if !message.is_ask() {
+        // The grain would refuse all of a retry's tells of this handler, and could not report that to the route.
+        let is_keyless =
+            message.is_local_only() || (message.replies_with_stream() && !message.only_reads());
+        if keys.is_some() && is_keyless && !message.is_idempotent() {
+            let fault = cannot_have_key(message.method());
+            return Err(Unsent { fault, message });
+        }
+        // An ask logs itself, with its outcome.
         LoggedAsk::new(Arc::clone(log), message.method(), Effect::Always).end(Fate::Handled);
     }
 
@@ -83,4 +91,16 @@ pub(crate) fn with_request_key<P: WireProtocol>(
             None => keys.for_tell(callee, &arguments),
         }
     })
+}
+
+#[cfg(feature = "remote")]
+#[cold]
+fn cannot_have_key(method: &str) -> SendFault {
+    use crate::actor::{StoreError, StoreErrorKind};
+
+    let detail = format!(
+        "`{method}` is `local` or returns a stream, so it cannot use the HTTP request's idempotency key, and a retry \
+         could lose this tell; await the call, or mark the handler `idempotent`"
+    );
+    SendFault::Store(StoreError::new(StoreErrorKind::Rejected, detail))
 }

@@ -426,7 +426,7 @@ fn other_sites_need_cors() {
 fn calls_of_a_route_use_the_key_of_its_request() {
     static AMOUNT: std::sync::atomic::AtomicU32 = std::sync::atomic::AtomicU32::new(1);
 
-    /// Each attempt has other arguments, as it would with a time or a new ID.
+    /// Each attempt of `changing` has other arguments, as it would with a time or a new ID.
     async fn top_up(system: System, Path(way): Path<String>) -> Result<Json<u64>, Problem> {
         let account = system.grain::<Account>(way.clone());
         let changing = AMOUNT.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
@@ -454,7 +454,12 @@ fn calls_of_a_route_use_the_key_of_its_request() {
         };
         let keyed = [ADA, "Idempotency-Key: akt-retry-1"];
         let first = reply(top_up("", &keyed));
-        assert_eq!(reply(top_up("", &keyed)), first, "{way}");
+        let repeat = top_up("", &keyed);
+        if way == "changing" {
+            problem(&repeat, 409, "key-reused");
+        } else {
+            assert_eq!(reply(repeat), first, "{way}");
+        }
         if way == "retry" {
             assert_eq!(first, "30");
         }

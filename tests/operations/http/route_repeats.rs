@@ -222,6 +222,7 @@ async fn add(
         "transaction" => drop(system.transaction(vec![basket.add(1)]).await?),
         "read" => drop(basket.items().await?),
         "local" => basket.add_locally(1).await?,
+        "local-tell" => basket.add_locally(1).tell()?,
         "till" => system.find::<Till>("till").unwrap().sell().await?,
         "schedule" => {
             let period = Duration::from_millis(1);
@@ -342,8 +343,8 @@ fn retry_with_other_calls_is_refused() {
     let cases: [(&str, &str, u16, &[u32]); 7] = [
         ("120", "123", 204, &[1, 2, 3]),
         ("110", "111", 204, &[1, 1, 1]),
-        // A single call may have a time in its arguments.
-        ("1", "2", 204, &[1]),
+        // A route that resumes must not get the reply of the call that it has skipped.
+        ("10", "2", 409, &[1]),
         ("10", "21", 409, &[1]),
         ("12", "21", 409, &[1, 2]),
         ("120", "132", 409, &[1, 2]),
@@ -419,7 +420,6 @@ fn retry_doubles_no_effect_however_the_route_reaches_the_grain() {
         ("transaction", 1, 204),
         ("untyped", 1, 204),
         ("actor", 2, 500),
-        ("actor-timer", 1, 204),
         ("actor-transaction", 2, 404),
         ("grain", 2, 500),
         ("reader", 1, 500),
@@ -467,6 +467,15 @@ fn retry_of_a_call_that_cannot_have_a_key_is_refused() {
 }
 
 #[test]
+fn tell_that_cannot_have_a_key_fails_at_the_sender() {
+    let (server, _node) = start();
+    let post = |key| send(&server, "local-tell/a", "1", key);
+    problem(&post(Some("1")), 500, "internal");
+    assert_eq!(post(None).status, 204);
+    assert_eq!(items(&server, "a"), [1]);
+}
+
+#[test]
 fn concurrent_attempts_run_the_transactions_of_only_one() {
     let (server, _node) = start();
     let headers = ["Items: 1", "Idempotency-Key: 1", JSON];
@@ -493,6 +502,12 @@ fn retry_is_not_refused_for_what_it_does_not_repeat() {
         assert_eq!(post("task-keyed/keyed", item), 204);
     }
     assert_eq!(items(&server, "keyed").len(), 4);
+
+    // A timer is its actor's own work, which may serve other requests too.
+    for _ in 0..2 {
+        assert_eq!(post("actor-timer/timed", "1"), 204);
+    }
+    assert_eq!(items(&server, "timed"), [1, 1]);
 
     // A schedule keeps the route's reference, but its ticks are not calls of the request.
     assert_eq!(post("task-reference/ticking", "1"), 204);

@@ -54,8 +54,7 @@ pub struct MessageContext {
     expiry: Option<Instant>,
     /// The origin of this message, if it is set. It does not propagate.
     origin: Option<Origin>,
-    /// The HTTP request for which a hand-written route runs. It propagates only [to handlers](Self::for_handler)
-    /// and one-shot timers.
+    /// The HTTP request for which a hand-written route runs. It propagates only [to handlers](Self::for_handler).
     request: Option<Arc<RequestScope>>,
 }
 
@@ -258,7 +257,7 @@ impl MessageContext {
 
     /// Returns the current context for work that starts later, which outlives the deadline.
     pub(crate) fn for_timer() -> Option<Self> {
-        let mut context = Self::current()?.for_handler();
+        let mut context = Self::current()?.handed_on();
         if context.inner.deadline.is_some() {
             Arc::make_mut(&mut context.inner).deadline = None;
         }

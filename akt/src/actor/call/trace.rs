@@ -88,9 +88,9 @@ pub(crate) fn is_sampled(context: &MessageContext) -> Option<bool> {
     Some(u8::from_str_radix(flags, 16).ok()? & 1 == 1)
 }
 
-/// Returns the context for a periodic timer. It leaves the trace and the HTTP request, which would otherwise never end.
+/// Returns the context for a periodic timer. It leaves the trace, which would otherwise never end.
 pub(crate) fn periodic_context() -> Option<MessageContext> {
-    let context = MessageContext::for_timer()?.handed_on();
+    let context = MessageContext::for_timer()?;
     let is_traced = tracer().is_some() && is_sampled(&context).is_some();
     Some(if is_traced {
         context.untraced()

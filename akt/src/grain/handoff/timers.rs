@@ -1,8 +1,6 @@
 //! Converts the timers of a moving grain for the wire, where a deadline is a delay.
 
 use crate::actor::MessageContext;
-use crate::actor::call::request_attempt::RequestAttempt;
-use crate::actor::call::request_keys::RequestScope;
 use crate::actor::cell::{MovingTimer, TimedCall};
 use crate::base::time;
 use crate::grain::proto::{Timer, TimerCall, TimerContext};
@@ -42,7 +40,6 @@ fn context_to_wire(context: &MessageContext) -> TimerContext {
         baggage: baggage
             .map(|(key, value)| (key.to_owned(), value.to_owned()))
             .collect(),
-        request: context.request_attempt().map(|it| it.to_bytes().into()),
     }
 }
 
@@ -53,9 +50,6 @@ fn context_from_wire(sent: TimerContext) -> MessageContext {
     }
     if let Some(state) = sent.trace_state {
         context = context.with_trace_state(state);
-    }
-    if let Some(attempt) = sent.request.as_deref().and_then(RequestAttempt::from_bytes) {
-        context = context.with_request(RequestScope::Relayed(attempt));
     }
     for (key, value) in sent.baggage {
         context = context.with(key, value);

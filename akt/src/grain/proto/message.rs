@@ -97,8 +97,6 @@ pub(in crate::grain) struct TimerContext {
     pub(in crate::grain) trace: Option<String>,
     pub(in crate::grain) trace_state: Option<String>,
     pub(in crate::grain) baggage: Vec<(String, String)>,
-    /// The attempt at an HTTP request for which the timer was set.
-    pub(in crate::grain) request: Option<Vec<u8>>,
 }
 
 /// The migrated types of a kind that a node hosts.

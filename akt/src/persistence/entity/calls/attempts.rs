@@ -71,7 +71,8 @@ pub(super) fn report(entity: &Entity, error: &StoreError) {
 pub(super) fn diverged(method: &str) -> StoreError {
     let detail = format!(
         "a repeated HTTP request makes its calls of `{method}` with other arguments or in another order than at \
-         first; derive both from the request alone, or give each call its own idempotency key"
+         first; make the same calls in each attempt, and derive a time or a new ID from the request or its \
+         `IdempotencyKey`, or give each call its own idempotency key"
     );
     StoreError::new(StoreErrorKind::KeyReused, detail)
 }

@@ -7,7 +7,6 @@ use bytes::Bytes;
 use super::attempts::{diverged, report};
 use super::{CallStep, reply_with};
 use crate::actor::call::kind::CallKey;
-use crate::actor::call::request_attempt::History;
 use crate::actor::meter::Measure;
 use crate::actor::step::output::{OpenReply, Output, Verdict};
 use crate::actor::step::ticket::uncertain;
@@ -42,10 +41,9 @@ pub(super) fn admit_keyed(
         Err(error) => return refuse_keyed(entity, call, error),
     };
     if let Some(attempt) = &given.attempt {
-        let history = attempt.history();
-        let digest = http_key::route_digest(given, history);
+        let digest = http_key::route_digest(given, attempt.history());
         return match earlier {
-            Some(earlier) => repeat_for_route(entity, &key, earlier, (history, &digest), call),
+            Some(earlier) => repeat_for_route(entity, &key, earlier, &digest, call),
             None => run(entity, key, Some(digest), call, decode),
         };
     }
@@ -88,16 +86,16 @@ fn repeat_for_route(
     entity: &Entity,
     key: &Key,
     earlier: Handled,
-    (history, digest): (&History, &Digest),
+    digest: &Digest,
     mut call: InboundCall,
 ) {
     let first = earlier.record.arguments.as_ref();
     let has_other_request = first.is_some_and(|first| first.differs(digest, || false));
     let has_other_history = first.is_some_and(|first| first.differs(digest, || true));
-    // A route that makes only one call may add a time or a new ID to its arguments.
+    // A new time or ID in the arguments looks like another call, which the stored reply would silently drop.
     let error = if has_other_request {
         already_handled(key.handler.name)
-    } else if has_other_history && history.count() > 1 {
+    } else if has_other_history {
         diverged(key.handler.name)
     } else {
         return KeyedSink::new(entity, None, call.sink.take()).repeat(earlier);
