@@ -421,6 +421,11 @@ impl Run {
                 sim.run_until("it has started", |sim| sim.node(NODES).is_some());
                 self.load(NODES, true);
             }
+            "second cluster in an outage" => {
+                (0..NODES).for_each(|node| sim.cut_store(node));
+                sim.set_clock_rate(NODES, 1.01);
+                self.inject("second cluster");
+            }
             _ => unreachable!(),
         }
     }
@@ -480,7 +485,7 @@ fn stale_cells(fault: &str) -> Vec<String> {
         join_all(all.iter().map(|cell| cell.first_reply(&node))).await
     });
     let all = Arc::clone(&cells);
-    let writer = if fault == "second cluster" {
+    let writer = if fault.starts_with("second cluster") {
         NODES
     } else {
         WRITER
@@ -506,6 +511,7 @@ fn no_way_to_read_misses_an_acknowledged_write() {
         "firewall",
         "pause",
         "second cluster",
+        "second cluster in an outage",
         "restart",
         "restart of the writer",
         "restart of the others",
@@ -566,6 +572,98 @@ fn paused_cluster_causes_no_stale_read_in_one_that_has_forgotten_it() {
 }
 
 #[test]
+fn second_cluster_waits_while_one_without_its_store_serves_reads() {
+    for restarts in [false, true] {
+        let mut run = Run::new();
+        (0..NODES).for_each(|node| run.sim.set_clock_rate(node, 0.99));
+        run.load(READER, false);
+        run.sim.run_for(2 * SECOND);
+        let [expected, _] = run.successes_in(5 * SECOND);
+
+        run.inject("second cluster in an outage");
+        run.sim.run_for(40 * SECOND);
+        if restarts {
+            // The next process must still find the records of the silent cluster.
+            run.sim.shutdown(NODES);
+            run.inject("second cluster");
+        }
+        assert!(run.successes_in(5 * SECOND)[0] >= expected * 95 / 100);
+
+        let rest = if restarts { 60 } else { 20 };
+        assert!(run.successes_in(rest * SECOND)[1] > 0, "{restarts}");
+        assert!(is_linearizable(&run.history.lock().unwrap()), "{restarts}");
+    }
+}
+
+#[test]
+fn single_node_without_its_store_fails_reads_before_a_second_one_writes() {
+    let mut sim = Simulation::new(seed(), 2, |_, node| {
+        node.grain::<Register>().seeds(Vec::<String>::new())
+    });
+    sim.set_clock_rate(READER, 0.99);
+    sim.set_clock_rate(WRITER, 1.01);
+    let read = |node: Node| async move { node.grain::<Register>(0).read().await };
+    sim.start(READER);
+    assert_eq!(sim.run_on(READER, read), Ok(0));
+
+    sim.cut_store(READER);
+    sim.start(WRITER);
+    assert!(time_to_write(&mut sim, WRITER) <= 4 * SECOND);
+    assert!(sim.run_on(READER, read).unwrap_err().is_transient());
+    sim.heal();
+    assert_eq!(sim.run_on(READER, read), Ok(1));
+}
+
+/// Returns how long it takes until `node` has written 1 to each register.
+fn time_to_write(sim: &mut Simulation, node: usize) -> Duration {
+    let began = sim.elapsed();
+    sim.run_on(node, |node| async move {
+        let write = async |key| {
+            let register = node.grain::<Register>(key);
+            let mut attempts = tokio::time::interval(SECOND / 100);
+            while register.write(1).timeout(SECOND / 10).await.is_err() {
+                attempts.tick().await;
+            }
+        };
+        join_all((0..REGISTERS).map(write)).await;
+    });
+    sim.elapsed() - began
+}
+
+#[test]
+fn new_nodes_wait_for_a_lease_only_if_its_holder_may_be_using_it() {
+    type Event = fn(&mut Simulation);
+    // Machines 0 and 1 form one cluster, which 4 can join. Machines 2 and 3 form another.
+    let crash: Event = |sim| (0..2).for_each(|node| sim.crash(node));
+    let shutdown: Event = |sim| (0..2).for_each(|node| sim.shutdown(node));
+    let cases: [(&str, Event, &[usize], _); 5] = [
+        ("crash, same addresses", crash, &[0, 1], 0..6),
+        ("crash, other addresses", crash, &[2, 3], 60..66),
+        ("shutdown, other addresses", shutdown, &[2, 3], 0..6),
+        ("the first cluster runs", |_| (), &[2, 3], 0..6),
+        ("a member is replaced", |sim| sim.crash(1), &[4], 0..15),
+    ];
+    for (case, event, new_nodes, seconds) in cases {
+        let mut sim = Simulation::new(seed(), 5, |index, node| {
+            let seeds = match index {
+                2 | 3 => ["10.0.0.3:7000", "10.0.0.4:7000"],
+                _ => ["10.0.0.1:7000", "10.0.0.2:7000"],
+            };
+            node.grain::<Register>().seeds(seeds).exclusive_store(false)
+        });
+        sim.set_step(SECOND / 100);
+        (0..2).for_each(|node| sim.start(node));
+        time_to_write(&mut sim, 0);
+        sim.run_for(3 * SECOND);
+
+        event(&mut sim);
+        new_nodes.iter().for_each(|node| sim.start(*node));
+        let waited = time_to_write(&mut sim, new_nodes[0]);
+        assert!(seconds.contains(&waited.as_secs()), "{case}: {waited:?}");
+    }
+}
+
+#[test]
 fn reads_do_not_use_the_store_unless_a_host_is_missing() {
     for fault in ["shutdown", "kill", "crash", "crash after a withdrawal"] {
         let mut run = Run::new();
@@ -604,18 +702,7 @@ fn reads_continue_in_an_outage_of_the_store_and_on_both_sides_of_a_partition() {
 fn writes_resume_within_two_seconds_of_a_kill() {
     let mut run = Run::new();
     run.sim.kill(2);
-    let began = run.sim.elapsed();
-    run.sim.run_on(WRITER, |node| async move {
-        let write = async |key| {
-            let register = node.grain::<Register>(key);
-            let mut attempts = tokio::time::interval(SECOND / 100);
-            while register.write(1).timeout(SECOND / 10).await.is_err() {
-                attempts.tick().await;
-            }
-        };
-        join_all((0..REGISTERS).map(write)).await;
-    });
-    let waited = run.sim.elapsed() - began;
+    let waited = time_to_write(&mut run.sim, WRITER);
     assert!(waited <= 2 * SECOND, "{waited:?}");
 }
 
@@ -670,6 +757,9 @@ fn newcomer_waits_only_as_long_as_a_silent_host_could_answer_from_memory() {
             (0..hosts).for_each(|node| sim.start(node));
             sim.run_until("it has started", |sim| sim.node(READER).is_some());
             sim.run_for(2 * SECOND);
+            // A node that is left alone keeps its slower pace, and gives up its lease.
+            (1..hosts).for_each(|node| sim.shutdown(node));
+            sim.run_for(2 * SECOND);
             let key = keys_hosted_by::<Register>(&mut sim, READER, 1)[0];
             let write = |value| {
                 move |node: Node| async move { node.grain::<Register>(key).write(value).await }
@@ -682,7 +772,7 @@ fn newcomer_waits_only_as_long_as_a_silent_host_could_answer_from_memory() {
                 sim.kill(READER);
                 READER
             } else {
-                (0..hosts).for_each(|node| sim.pause(node));
+                sim.pause(READER);
                 NEWCOMER
             };
             sim.start(writer);
@@ -692,7 +782,7 @@ fn newcomer_waits_only_as_long_as_a_silent_host_could_answer_from_memory() {
 
             // The call must reach the grain before the next read of the list ends.
             sim.store(READER).inject(Fault::Slow(SECOND / 10));
-            (0..hosts).for_each(|node| sim.resume(node));
+            sim.resume(READER);
             let read = move |node: Node| async move { node.grain::<Register>(key).read().await };
             assert_eq!(sim.run_on(READER, read), Ok(2), "{case}");
         }

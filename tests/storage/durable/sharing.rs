@@ -89,10 +89,11 @@ async fn strict_reads_see_the_writes_of_another_replica() {
     pass(2).await;
     assert_eq!(here.get().await, Ok(99));
 
-    // Alone again, the grain serves reads without the store.
+    // Alone again, the grain serves reads without the store, until another replica could have started.
     store.inject(Fault::Unreachable);
-    pass(15).await;
     assert_eq!(here.get().await, Ok(99));
+    pass(2).await;
+    assert!(here.get().await.unwrap_err().is_transient());
 }
 
 #[tokio::test(start_paused = true)]
@@ -268,8 +269,9 @@ async fn reads_catch_up_with_a_second_node_that_was_not_refused() {
     pass(2).await;
     here.items().await.unwrap();
     store.inject(Fault::Unreachable);
-    pass(15).await;
     assert_eq!(here.items().await, Ok(vec![8, 100, 1]));
+    pass(2).await;
+    assert!(here.items().await.unwrap_err().is_transient());
 }
 
 #[tokio::test]

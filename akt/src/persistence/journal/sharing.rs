@@ -14,10 +14,10 @@
 //! paused node leaves the same record as a dead one. Neither the address nor the data directory tells them apart, since
 //! two machines can have the same of each.
 //!
-//! A node that cannot read the list assumes that it is unchanged. Otherwise, an outage of the store would fail the
-//! reads of a correctly configured cluster. It does not assume that for a grain that is not strict while a member is
-//! lost, because that member may list itself again. So a whole cluster that is cut off from the store misses a second
-//! one that starts meanwhile. The second cannot wait for the first, which looks the same as a cluster that has crashed.
+//! A host's *lease* makes its read valid for longer, so that its grains still answer during an outage of the store. A
+//! node of another cluster waits for that lease (`grain::durable::hosts::lease`), but a new member of the host's own
+//! cluster does not. So the lease ends as soon as a member is lost, which a new member could join unnoticed. It also
+//! ends if no other host is left, because only a broken promise shows such a loss in time.
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
@@ -57,10 +57,14 @@ impl Pace {
         self.read_interval() + Duration::from_millis(1500)
     }
 
-    /// Returns the validity, plus a margin for two clocks that each drift by 1 %.
     fn write_delay(self) -> Duration {
-        self.validity().mul_f64(1.03)
+        with_drift(self.validity())
     }
+}
+
+/// Returns how long to wait until `duration` has passed on another node, if each of the two clocks drifts by 1 %.
+pub(crate) fn with_drift(duration: Duration) -> Duration {
+    duration.mul_f64(1.03)
 }
 
 /// A read of the list that included this node.
@@ -69,6 +73,10 @@ pub(crate) struct ListRead {
     pub(crate) own_pace: Pace,
     /// The slowest pace of the listed hosts that could activate one of this node's grains.
     pub(crate) rival_pace: Pace,
+    /// The end of the lease that this read has renewed.
+    pub(crate) own_lease_end: Option<Instant>,
+    /// The end of the last lease under which another cluster may answer without knowing of this node.
+    pub(crate) rival_lease_end: Option<Instant>,
     /// The kinds that another cluster may be hosting.
     pub(crate) shared: Vec<&'static str>,
 }
@@ -127,14 +135,25 @@ struct Listed {
     /// When the last successful read began.
     read: Instant,
     validity: Duration,
+    /// The end of the validity, or of this node's lease.
     valid_until: Instant,
     writable_from: Instant,
     /// When this node's record was first found, plus the [`Pace::write_delay`] of the other hosts.
     known_from: Instant,
-    /// A read was overdue when the validity had already ended.
-    was_overdue: bool,
+    rival_lease_end: Option<Instant>,
     /// The kinds that another cluster may be hosting.
     shared: Vec<&'static str>,
+}
+
+impl Listed {
+    fn awaits_lease(&self, now: Instant) -> bool {
+        self.rival_lease_end.is_some_and(|end| now < end)
+    }
+
+    /// Returns `true` if this node is still listed, and no other cluster holds a lease from before that.
+    fn is_noticed(&self, now: Instant) -> bool {
+        now < self.read + LISTING_VALIDITY && !self.awaits_lease(now)
+    }
 }
 
 impl Sharing {
@@ -145,16 +164,15 @@ impl Sharing {
     fn change(&self, change: impl FnOnce(&mut State)) {
         let mut state = self.state.write();
         change(&mut state);
-        let until = match &*state {
+        let until = match &mut *state {
             State::Off => None,
             State::Unlisted => Some(self.origin),
             State::Listed(listed) => {
                 let promises = *self.promises.read();
-                let valid_until = if promises.has_lost_peer {
-                    listed.read + listed.validity
-                } else {
-                    listed.valid_until
-                };
+                if promises.has_lost_peer || promises.until.is_none() {
+                    listed.valid_until = listed.read + listed.validity;
+                }
+                let valid_until = listed.valid_until;
                 Some(valid_until.min(promises.until.unwrap_or(valid_until)))
             }
         };
@@ -186,7 +204,8 @@ impl Sharing {
         let now = time::now();
         let validity = read.own_pace.validity();
         let noticed = now + read.rival_pace.write_delay();
-        let ListRead { began, shared, .. } = read;
+        let valid_until = read.began + validity;
+        let shared = read.shared;
         let last = match state {
             State::Listed(last) => Some(last),
             State::Off | State::Unlisted => None,
@@ -200,7 +219,7 @@ impl Sharing {
         // Between two reads that are far apart, another cluster may have come, written and left.
         let is_recent = last.is_some_and(|last| now < last.read + validity);
         if !is_recent {
-            // If an outage has extended the validity, this node has been running, and has been exchanging promises.
+            // Under a lease, only a member can have taken over a grain, and its promise shows that.
             if last.is_some_and(|last| now < last.valid_until) {
                 self.check_all();
             } else {
@@ -211,12 +230,12 @@ impl Sharing {
             self.contests.fetch_add(1, Ordering::AcqRel);
         }
         Listed {
-            read: began,
+            read: read.began,
             validity,
-            valid_until: began + validity,
+            valid_until: valid_until.max(read.own_lease_end.unwrap_or(valid_until)),
             writable_from,
             known_from: last.map_or(noticed, |last| last.known_from),
-            was_overdue: false,
+            rival_lease_end: read.rival_lease_end,
             shared,
         }
     }
@@ -234,24 +253,6 @@ impl Sharing {
 
     pub(crate) fn note_failed_read(&self) {
         self.failures.fetch_add(1, Ordering::Relaxed);
-        self.note_unreadable();
-    }
-
-    /// Records that a read of the list has failed or is overdue.
-    pub(crate) fn note_unreadable(&self) {
-        let now = time::now();
-        self.change(|state| {
-            if let State::Listed(listed) = state
-                && listed.shared.is_empty()
-            {
-                // The first such report after a pause of this process says nothing about the store.
-                let is_outage = now < listed.valid_until || listed.was_overdue;
-                listed.was_overdue = !is_outage;
-                if is_outage {
-                    listed.valid_until = now + listed.validity;
-                }
-            }
-        });
     }
 
     /// Counts the occasions on which each strict grain must check the store once.
@@ -303,8 +304,8 @@ impl Sharing {
             State::Off => true,
             State::Unlisted => false,
             State::Listed(listed) => {
-                let until = listed.valid_until.min(listed.read + LISTING_VALIDITY);
-                (listed.writable_from..until).contains(&time::now())
+                let now = time::now();
+                now >= listed.writable_from && listed.is_noticed(now)
             }
         }
     }
@@ -318,7 +319,7 @@ impl Sharing {
             State::Off => true,
             State::Unlisted => false,
             State::Listed(listed) => {
-                (!has_stranger || now >= listed.known_from) && now < listed.read + LISTING_VALIDITY
+                (!has_stranger || now >= listed.known_from) && listed.is_noticed(now)
             }
         }
     }
@@ -332,9 +333,7 @@ impl Sharing {
         let deadline = time::now() + STORE_TIMEOUT;
         while is_promised_to_peer() || !self.is_known() {
             if self.failures.load(Ordering::Relaxed) != failures || time::now() >= deadline {
-                return Err(unavailable(
-                    "this node cannot update the store's list of hosts",
-                ));
+                return Err(self.obstacle());
             }
             time::sleep(WRITE_POLL_INTERVAL).await;
         }
@@ -349,6 +348,16 @@ impl Sharing {
         };
         time::within(STORE_TIMEOUT, writable)
             .await
-            .ok_or_else(|| unavailable("this node cannot update the store's list of hosts"))
+            .ok_or_else(|| self.obstacle())
+    }
+
+    /// Returns the error of an operation that has waited in vain.
+    fn obstacle(&self) -> StoreError {
+        match &*self.state.read() {
+            State::Listed(listed) if listed.awaits_lease(time::now()) => unavailable(
+                "waiting for the lease of an earlier cluster on this store, which ends within about a minute",
+            ),
+            _ => unavailable("this node cannot update the store's list of hosts"),
+        }
     }
 }

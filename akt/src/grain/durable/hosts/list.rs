@@ -19,7 +19,7 @@ use crate::persistence::store::{
     Activation, EntityId, LogSync, PollRead, PollResult, Record, RecordId, Store, WriteOutcome,
     unavailable,
 };
-use crate::remote::cbor;
+use crate::remote::{NodeId, cbor};
 use crate::wire::KindId;
 
 const HOSTS_MAX: usize = 16_384;
@@ -58,6 +58,8 @@ pub(super) struct HostRecord {
     pub(super) is_stopping: bool,
     /// Its cluster had no other member when it started, which decides its [pace](Self::pace).
     pub(super) has_started_alone: bool,
+    /// The length of its [lease](super::lease), or 0 if it has none.
+    pub(super) lease_seconds: u32,
 }
 
 /// The types with which a process hosts a kind. The field names must not change.
@@ -93,12 +95,16 @@ impl HostRecord {
         }
     }
 
+    pub(super) fn lease(&self) -> Option<Duration> {
+        (self.lease_seconds > 0).then(|| Duration::from_secs(self.lease_seconds.into()))
+    }
+
     /// Returns `true` if the two are in different clusters, and can activate the same grain of `kind`.
     pub(super) fn conflicts_with(&self, other: &Self, kind: KindId) -> bool {
         !self.is_in_cluster_of(other) && self.shares_grains_with(other, kind)
     }
 
-    fn is_in_cluster_of(&self, other: &Self) -> bool {
+    pub(super) fn is_in_cluster_of(&self, other: &Self) -> bool {
         self.datacenter == other.datacenter
             && self.cluster == other.cluster
             && self.origins.iter().any(|own| other.origins.contains(own))
@@ -109,6 +115,15 @@ impl HostRecord {
         self.address().is_some()
             && self.address() == other.address()
             && self.is_in_cluster_of(other)
+    }
+
+    /// Returns the address and incarnation, unless the node does not listen.
+    pub(super) fn node_id(&self) -> Option<NodeId> {
+        let (addr, incarnation) = self.node.as_ref()?.split_once('#')?;
+        Some(NodeId {
+            addr: addr.parse().ok()?,
+            incarnation: u64::from_str_radix(incarnation, 16).ok()?,
+        })
     }
 
     fn address(&self) -> Option<&str> {
@@ -283,11 +298,14 @@ mod tests {
 
     #[test]
     fn golden_files_load() {
-        for (version, has_started_alone) in [(1, false), (2, true)] {
+        for (version, has_started_alone, lease_seconds) in
+            [(1, false, 0), (2, true, 0), (3, true, 60)]
+        {
             let root = env!("CARGO_MANIFEST_DIR");
             let path = format!("{root}/../tests/compat/host-record-{version}.cbor");
             let expected = HostRecord {
                 has_started_alone,
+                lease_seconds,
                 ..host("eu", 7)
             };
             let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");

@@ -1,7 +1,8 @@
 //! Detects another cluster that hosts the same durable kinds on this node's store.
 //!
 //! Each host has a record in the store's [`list`], and reads the list at least once a second. It writes
-//! heartbeats only while the list has a node that is not a member, so an idle cluster writes nothing.
+//! heartbeats only while the list has a node that is not a member, or to change its [`lease`], so an idle
+//! cluster writes nothing.
 //!
 //! A record of another cluster may be left from a crash. It is enough to make grains check the
 //! store (`persistence::journal::sharing`), but only its heartbeats are reported, and can
@@ -12,6 +13,7 @@
 
 pub(crate) mod backfills;
 mod exclusion;
+mod lease;
 mod list;
 mod monitor;
 mod promises;
@@ -124,6 +126,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
         start: system.extension::<StartCheck>(),
         promises: Ledger::of(system),
         written: time::now(),
+        is_listed: false,
         others: BTreeMap::new(),
         findings,
     };

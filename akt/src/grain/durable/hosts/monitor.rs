@@ -8,20 +8,22 @@ use bytes::Bytes;
 use tokio::sync::watch;
 
 use super::exclusion::{Exclusion, Rival, Standing, StartCheck};
+use super::lease;
 use super::list::{self, HostRecord};
 use super::promises::{HostName, Ledger};
-use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT, READ_INTERVAL};
+use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_RETRY;
 use crate::base::time::{self, Instant};
 use crate::cluster::Cluster;
 use crate::persistence::journal::Journal;
 use crate::persistence::journal::poll_timer::{PollTimer, SKIP_LIMIT};
-use crate::persistence::journal::sharing::{ListRead, Pace};
+use crate::persistence::journal::sharing::{ListRead, Pace, with_drift};
 use crate::persistence::store::{Record, Store, bounded};
+use crate::remote::NodeId;
 use crate::wire::KindId;
 
-/// How long a record outlasts its last heartbeat, unless it is a member's.
+/// How long a record outlasts its last heartbeat, unless it is a member's or its lease may be in use.
 const EXPIRY: Duration = Duration::from_secs(30);
 
 /// The time between heartbeats that only keep a record from expiring.
@@ -42,7 +44,10 @@ pub(super) struct Monitor {
     /// `None` if the grain service was started without a check.
     pub(super) start: Option<Arc<StartCheck>>,
     pub(super) promises: Arc<Ledger>,
+    /// When the last successful write of this node's record began.
     pub(super) written: Instant,
+    /// A read has shown this node's record since it was last missing.
+    pub(super) is_listed: bool,
     /// By the names of their records.
     pub(super) others: BTreeMap<Bytes, Other>,
     pub(super) findings: watch::Sender<Option<Findings>>,
@@ -53,7 +58,11 @@ pub(super) struct Other {
     record: Record,
     host: HostRecord,
     last_heartbeat: Option<Instant>,
-    expires: Instant,
+    silent_since: Instant,
+    /// The latest end of a lease that it may have renewed before this node was listed.
+    lease_end: Option<Instant>,
+    /// A later process at its address has been a member, so it has ended.
+    is_replaced: bool,
     is_member: bool,
     /// The members of two merged clusters have no origin in common.
     was_member: bool,
@@ -65,7 +74,9 @@ impl Other {
             host: HostRecord::decode(&record.data),
             record,
             last_heartbeat: None,
-            expires: now + EXPIRY,
+            silent_since: now,
+            lease_end: None,
+            is_replaced: false,
             is_member: false,
             was_member: false,
         }
@@ -80,7 +91,7 @@ impl Other {
             }
             self.host = host;
             self.record = record;
-            self.expires = now + EXPIRY;
+            self.silent_since = now;
         }
         self
     }
@@ -95,6 +106,21 @@ impl Other {
     fn is_alive(&self, now: Instant) -> bool {
         self.last_heartbeat
             .is_some_and(|last| now < last + HEARTBEAT_TIMEOUT)
+    }
+
+    /// Returns its lease, if it may use that without the consent of `own`'s cluster.
+    fn foreign_lease(&self, own: &HostRecord) -> Option<Duration> {
+        if self.was_member || self.is_replaced || own.is_in_cluster_of(&self.host) {
+            return None;
+        }
+        self.host.lease()
+    }
+
+    /// A record must outlast its lease, or a node that starts later would not wait for that.
+    fn expires(&self, own: &HostRecord) -> Instant {
+        let lease = self.foreign_lease(own);
+        let leased = lease.map_or(Duration::ZERO, |it| with_drift(RENEWAL_INTERVAL + it));
+        self.silent_since + EXPIRY.max(leased)
     }
 }
 
@@ -111,14 +137,7 @@ impl Monitor {
         let interval = self.own.pace().read_interval();
         let mut timer = PollTimer::default();
         loop {
-            let mut round = Box::pin(bounded(self.round(store)));
-            let result = loop {
-                match time::within(READ_INTERVAL, &mut round).await {
-                    Some(result) => break result,
-                    None => journal.sharing.note_unreadable(),
-                }
-            };
-            drop(round);
+            let result = Box::pin(bounded(self.round(store))).await;
             // Otherwise, the next round depends on more than the store.
             let is_alone =
                 result.is_ok() && self.others.is_empty() && self.cluster.remote().is_none();
@@ -127,7 +146,7 @@ impl Monitor {
                 journal.sharing.note_failed_read();
                 // The fault may also be blocking the heartbeats of the others.
                 for other in self.others.values_mut() {
-                    other.expires = time::now() + EXPIRY;
+                    other.silent_since = time::now();
                 }
             }
             if self.is_start_waiting() {
@@ -153,7 +172,8 @@ impl Monitor {
             && findings.as_ref().is_some_and(|found| found.rival.is_some())
     }
 
-    async fn round(&mut self, store: &dyn Store) -> Result<(), StoreError> {
+    /// Updates what this node's next heartbeat says. Returns `true` if its origins have changed since it was listed.
+    fn describe_self(&mut self, store: &dyn Store) -> bool {
         // A node may learn its origins only after it has joined.
         let origins = self.cluster.origins();
         let has_new_origins = self.own.heartbeat > 0 && origins != self.own.origins;
@@ -161,6 +181,12 @@ impl Monitor {
         self.own.set_seeds(self.cluster.seed_addresses());
         self.own.starting_since = self.start.as_ref().and_then(|start| start.pending_since());
         self.own.is_stopping = self.cluster.system().is_shutting_down();
+        self.own.lease_seconds = lease::seconds_for(&self.cluster, &self.own, store);
+        has_new_origins
+    }
+
+    async fn round(&mut self, store: &dyn Store) -> Result<(), StoreError> {
+        let has_new_origins = self.describe_self(store);
 
         let mut began = time::now();
         // The node's start always waits for the first round.
@@ -171,31 +197,32 @@ impl Monitor {
         };
         let mut records = list::poll(&self.journal, slack).await?;
         if !records.iter().any(|record| record.name == self.name) {
+            self.is_listed = false;
             self.journal.sharing.set_unlisted();
             self.write_heartbeat(store).await?;
             // Each node reads after it writes, so of two that start together, one sees the other.
             began = time::now();
             records = list::read(store).await?;
         }
+        let own_record = records.iter().find(|record| record.name == self.name);
+        let recorded = own_record.map(|record| HostRecord::decode(&record.data));
         self.observe(records);
+        self.follow_leases();
         let findings = self.evaluate(began);
-        let is_renewal_due = began >= self.written + RENEWAL_INTERVAL
-            && self.others.values().any(|other| !other.is_member);
+        if !findings.shared.is_empty() {
+            self.own.lease_seconds = 0;
+        }
+        // An earlier heartbeat means that the last write, which may give up the lease, could still be committed.
+        let is_recorded = recorded.is_some_and(|it| {
+            it.heartbeat == self.own.heartbeat && it.lease_seconds == self.own.lease_seconds
+        });
+
+        let is_renewal_due = self.next_renewal().is_some_and(|due| began >= due);
         let is_proof_due =
             !findings.shared.is_empty() && time::now() >= self.written + MIN_HEARTBEAT_INTERVAL;
-        let needs_heartbeat = is_renewal_due || has_new_origins || is_proof_due;
-        // A new host must count before the read extends the time in which grains answer from memory.
-        let own_pace = self.own.pace();
-        let names = self.rival_hosts().map(Other::name).collect();
-        self.promises.set_listed(began + own_pace.validity(), names);
-        let paces = self.rival_hosts().map(|other| other.host.pace());
-        let slowest = paces.max_by_key(|pace| pace.validity());
-        self.journal.sharing.set_listed(ListRead {
-            began,
-            own_pace,
-            rival_pace: slowest.unwrap_or(Pace::Fast),
-            shared: findings.shared.clone(),
-        });
+        let needs_heartbeat = is_renewal_due || has_new_origins || is_proof_due || !is_recorded;
+        // This node must stop using its lease before a heartbeat says so.
+        self.publish_read(began, is_recorded, findings.shared.clone());
         self.report(findings);
         if needs_heartbeat {
             self.write_heartbeat(store).await?;
@@ -207,20 +234,62 @@ impl Monitor {
         Ok(())
     }
 
+    /// Returns when a heartbeat must keep this node's record from expiring, if another node could remove it.
+    fn next_renewal(&self) -> Option<Instant> {
+        let has_stranger = self.others.values().any(|other| !other.is_member);
+        has_stranger.then(|| self.written + RENEWAL_INTERVAL)
+    }
+
+    /// Tells the grains what the read that `began` has shown.
+    fn publish_read(&self, began: Instant, is_recorded: bool, shared: Vec<&'static str>) {
+        // A new host must count before the read extends the time in which grains answer from memory.
+        let own_pace = self.own.pace();
+        let names = self.rival_hosts().map(Other::name).collect();
+        self.promises.set_listed(began + own_pace.validity(), names);
+
+        // The lease must end before the record can expire.
+        let renewed = began.min(self.next_renewal().unwrap_or(began));
+        let own_lease = if is_recorded { self.own.lease() } else { None };
+        let paces = self.rival_hosts().map(|other| other.host.pace());
+        let slowest = paces.max_by_key(|pace| pace.validity());
+        self.journal.sharing.set_listed(ListRead {
+            began,
+            own_pace,
+            rival_pace: slowest.unwrap_or(Pace::Fast),
+            own_lease_end: own_lease.map(|lease| renewed + lease),
+            rival_lease_end: self.rival_hosts().filter_map(|it| it.lease_end).max(),
+            shared,
+        });
+    }
+
+    /// Notes the leases that the first read after this node's listing shows, and forgets those that have ended early.
+    /// A host that renews its lease after that listing knows of this node.
+    fn follow_leases(&mut self) {
+        let now = time::now();
+        let was_listed = std::mem::replace(&mut self.is_listed, true);
+        for other in self.others.values_mut() {
+            let lease = other.foreign_lease(&self.own);
+            if !was_listed {
+                other.silent_since = now;
+                other.lease_end = lease.map(|lease| now + with_drift(lease));
+            } else if lease.is_none() {
+                other.lease_end = None;
+            }
+        }
+    }
+
     async fn write_heartbeat(&mut self, store: &dyn Store) -> Result<(), StoreError> {
+        let began = time::now();
         self.own.heartbeat += 1;
         list::put(store, &self.name, &self.own).await?;
-        self.written = time::now();
+        self.written = began;
         Ok(())
     }
 
     fn observe(&mut self, mut records: Vec<Record>) {
         let now = time::now();
         let members = self.cluster.members();
-        let members: BTreeSet<_> = members
-            .iter()
-            .map(|member| member.node.to_string())
-            .collect();
+        let members: BTreeSet<NodeId> = members.iter().map(|member| member.node).collect();
         let mut known = std::mem::take(&mut self.others);
         records.retain(|record| record.name != self.name);
         for record in records {
@@ -228,21 +297,28 @@ impl Monitor {
                 Some(other) => other.updated(record, now),
                 None => Other::new(record, now),
             };
-            other.is_member = other
-                .host
-                .node
-                .as_ref()
-                .is_some_and(|node| members.contains(node));
+            if let Some(node) = other.host.node_id() {
+                let last_at_address = NodeId {
+                    incarnation: u64::MAX,
+                    ..node
+                };
+                let mut since = members.range(node..=last_at_address);
+                other.is_member = members.contains(&node);
+                other.is_replaced |= since.any(|member| *member != node);
+            }
             if other.is_member {
                 other.was_member = true;
-                other.expires = now + EXPIRY;
+                other.silent_since = now;
             }
             self.others.insert(other.record.name.clone(), other);
         }
     }
 
     fn expired(&self, now: Instant) -> Vec<Record> {
-        let expired = self.others.values().filter(|other| now >= other.expires);
+        let expired = self
+            .others
+            .values()
+            .filter(|other| now >= other.expires(&self.own));
         expired.map(|other| other.record.clone()).collect()
     }
 
