@@ -229,6 +229,14 @@ pub enum MadeUp {
     Refused,
 }
 
+/// Returns `true` if `C` is, or refers to, a map or a set that is known to have no order.
+pub(super) fn is_hash_table<C>() -> bool {
+    let name = core::any::type_name::<C>().trim_start_matches('&');
+    let path = name.split('<').next().unwrap_or_default();
+    (path.starts_with("std::") || path.starts_with("hashbrown::"))
+        && (path.ends_with("::HashMap") || path.ends_with("::HashSet"))
+}
+
 /// Writes the output of a codec whose format is unknown, for a comparison.
 pub(crate) fn put_comparable_bytes(mut encoded: Vec<u8>, out: &mut NamedWriter<'_>) {
     if out.purpose() == Purpose::Comparison(CodedOrder::Ignored) {

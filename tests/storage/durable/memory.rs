@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use akt::persistence::DurableMap;
 use akt_tests::support::{Latch, eventually};
+use serde::de::{MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::durable::fixtures::*;
 
@@ -345,6 +347,99 @@ async fn only_a_change_is_written() {
     assert_eq!(writes(device.set_limits(100).into_future()).await, 1);
     assert_eq!(writes(device.note(1).into_future()).await, 1);
     assert_eq!(writes(device.note(1).into_future()).await, 1);
+}
+
+/// A map whose order matters.
+#[derive(Default)]
+struct InOrder(Vec<(u64, u64)>);
+
+impl Serialize for InOrder {
+    fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
+        out.collect_map(self.0.iter().copied())
+    }
+}
+
+impl<'de> Deserialize<'de> for InOrder {
+    fn deserialize<D: Deserializer<'de>>(input: D) -> Result<Self, D::Error> {
+        input.deserialize_map(Self::default())
+    }
+}
+
+impl<'de> Visitor<'de> for InOrder {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("a map")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
+        while let Some(entry) = map.next_entry()? {
+            self.0.push(entry);
+        }
+        Ok(self)
+    }
+}
+
+#[derive(Default, Serialize, Deserialize)]
+struct Tables {
+    nested: Option<HashMap<String, HashSet<(u64, u64)>>>,
+    list: Vec<u64>,
+    menu: InOrder,
+}
+
+type Table<K, V> = HashMap<K, V>;
+
+#[grain(key = u64, name = "memory.Settings", durable)]
+#[derive(Default)]
+struct Settings {
+    #[message(via(Tables = serde))]
+    foreign: Tables,
+    #[message(codec = json)]
+    json: Tables,
+    #[message(codec = cbor)]
+    cbor: Tables,
+    #[message(via(Table = map))]
+    listed: Table<u64, u64>,
+}
+
+#[handlers]
+impl Settings {
+    #[handler]
+    pub fn rebuild(&mut self, count: u64, list: Vec<u64>, menu: Vec<u64>) {
+        let pairs = || (0..count).map(|number| (number / 3, number % 3));
+        for tables in [&mut self.foreign, &mut self.json, &mut self.cbor] {
+            let nested = (0..count).map(|key| (key.to_string(), pairs().collect()));
+            *tables = Tables {
+                nested: Some(nested.collect()),
+                list: list.clone(),
+                menu: InOrder(menu.iter().map(|key| (*key, 0)).collect()),
+            };
+        }
+        self.listed = pairs().collect();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn rebuilt_hash_table_in_a_serde_value_is_unchanged_and_any_other_order_is_written() {
+    let store = MemoryStore::new();
+    let node = overlapping(store.clone()).grain::<Settings>();
+    let node = node.start().await.unwrap();
+    let settings = node.grain::<Settings>(1);
+    let writes = async |count, list: [u64; 2], menu: [u64; 2]| {
+        let before = store.commits();
+        let call = settings.rebuild(count, list.to_vec(), menu.to_vec());
+        call.await.unwrap();
+        store.commits() - before
+    };
+    writes(20, [1, 2], [1, 2]).await;
+    for _ in 0..2 {
+        assert_eq!(writes(20, [1, 2], [1, 2]).await, 0);
+        settings.stop();
+        settle().await;
+    }
+    assert_eq!(writes(21, [1, 2], [1, 2]).await, 1);
+    assert_eq!(writes(21, [2, 1], [1, 2]).await, 1);
+    assert_eq!(writes(21, [2, 1], [2, 1]).await, 1);
 }
 
 #[tokio::test(start_paused = true)]

@@ -16,6 +16,7 @@ use rkyv::{Archive, Archived, Deserialize, Place, Serialize};
 use super::containers::put_nested;
 use super::{Adapter, Condition};
 use crate::wire::check::without_checks;
+use crate::wire::coded::is_hash_table;
 use crate::wire::ext::text::{AsText, TextForm};
 use crate::wire::probed::{ComparedBy, Compares, ComparesText, Visits};
 use crate::wire::{
@@ -141,13 +142,13 @@ where
 }
 
 /// Writes the items of a set or a map in their own order, which may matter to the program, as that of an
-/// `IndexMap` does. Only a comparison sorts them, because a hash table has no order.
-fn put_entries<T>(
+/// `IndexMap` does. A comparison sorts them anyway, because any `C` may be a hash table.
+fn put_entries<C, T>(
     items: Vec<T>,
     out: &mut NamedWriter<'_>,
     write: impl Fn(T, &mut NamedWriter<'_>),
 ) {
-    if matches!(out.purpose(), Purpose::Comparison(_)) {
+    if matches!(out.purpose(), Purpose::Comparison(_)) || is_hash_table::<C>() {
         out.unordered(items.into_iter(), |item, out| write(item, out));
     } else {
         items.into_iter().for_each(|item| write(item, out));
@@ -181,7 +182,7 @@ where
         out.claim::<A::Owned>(items.len());
         out.open_list(items.len());
         if IS_SET {
-            put_entries(items, out, put_nested::<T, A>);
+            put_entries::<C, _>(items, out, put_nested::<T, A>);
         } else {
             items.iter().for_each(|item| put_nested::<T, A>(item, out));
         }
@@ -218,7 +219,7 @@ where
         let entries: Vec<(&K, &V)> = value.into_iter().collect();
         out.claim::<(A::Owned, B::Owned)>(entries.len());
         out.open_map(entries.len());
-        put_entries(entries, out, |(key, value), out| {
+        put_entries::<C, _>(entries, out, |(key, value), out| {
             put_nested::<K, A>(key, out);
             put_nested::<V, B>(value, out);
         });

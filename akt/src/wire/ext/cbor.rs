@@ -5,6 +5,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::nulls::{check_somes, visit_parts};
+use super::sorted::Sorted;
 use crate::wire::check::without_checks;
 use crate::wire::coded::{FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField};
 use crate::wire::document::{Document, Member, Structure};
@@ -29,7 +30,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let hidden = visit_parts(value)?;
         let start = out.len();
-        ciborium::into_writer(value, &mut *out)?;
+        ciborium::into_writer(&Sorted(value), &mut *out)?;
 
         let encoded = out.get(start..).unwrap_or_default();
         if !encoded.contains(&NULL) {

@@ -12,6 +12,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::nulls::{Floats, check_somes, hidden_somes, visit_parts};
+use super::sorted::Sorted;
 use crate::base::limits::JSON_CODEC_DEPTH;
 use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
@@ -36,7 +37,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let hidden = hidden_somes(value, Floats::Finite, JSON_CODEC_DEPTH)?;
         let start = out.len();
-        serde_json::to_writer(&mut *out, value)?;
+        serde_json::to_writer(&mut *out, &Sorted(value))?;
 
         // A `Value` has neither options nor NaN, and is too common to be read back for nothing.
         let encoded = out.get(start..).unwrap_or_default();

@@ -18,6 +18,8 @@ mod nulls;
 mod protobuf;
 #[cfg(any(feature = "cbor", feature = "json"))]
 mod sample;
+#[cfg(any(feature = "cbor", feature = "json"))]
+mod sorted;
 pub(super) mod text;
 #[cfg(any(feature = "cbor", feature = "json"))]
 mod unwritten;
