@@ -20,7 +20,6 @@ pub(crate) struct Coded<'a> {
     pub(crate) ty: &'a TokenStream,
     pub(crate) name: &'a TokenStream,
     pub(crate) codec: &'a TokenStream,
-    pub(crate) skips_field: bool,
 }
 
 /// Implements `Coded` and rkyv's traits for a message with a codec.
@@ -49,7 +48,6 @@ pub(crate) fn archived(model: &Message, codec: &Codec) -> TokenStream {
         ty: &quote!(#ident #used),
         name: &model.wire_name,
         codec: &codec,
-        skips_field: skips,
     })
 }
 
@@ -77,13 +75,7 @@ pub(crate) fn traits(coded: &Coded<'_>) -> TokenStream {
         ty,
         name,
         codec,
-        skips_field,
     } = coded;
-    let skips = skips_field.then(|| {
-        quote!(
-            const SKIPS_FIELD: ::core::primitive::bool = true;
-        )
-    });
     let (declared, _, archived) = split(&sendable(archived));
     let mut writing = sendable(written);
     let (_, _, clause) = split(&writing);
@@ -98,7 +90,6 @@ pub(crate) fn traits(coded: &Coded<'_>) -> TokenStream {
     quote! {
         #head impl #declared #akt::Coded for #ty #clause {
             const NAME: &'static ::core::primitive::str = #name;
-            #skips
             type Codec = #codec;
         }
         #head impl #declared #akt::rkyv::Archive for #ty #archived {

@@ -44,7 +44,6 @@ pub(crate) fn of_reference(
         ty: reference,
         name,
         codec,
-        skips_field: false,
     });
     let (declared, _, clause) = generics::split(&generics::sendable(&generics));
     let (described, functions) = codec::functions(akt, &TokenStream::new(), &[]);

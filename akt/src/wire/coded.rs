@@ -84,10 +84,6 @@ pub trait MessageCodec<T> {
     #[doc(hidden)]
     const IS_ADDRESS: bool = false;
 
-    /// Whether every value is read as its default.
-    #[doc(hidden)]
-    const SKIPS_VALUE: bool = false;
-
     /// Lets a stored value keep the fields that `decode` ignores.
     #[doc(hidden)]
     const STRUCTURE: Option<Structure> = None;
@@ -152,6 +148,14 @@ pub trait MessageCodec<T> {
         _made_up: MadeUp,
     ) -> Result<(), CodecError> {
         Ok(())
+    }
+
+    /// Returns `false` if a value is known to hold nothing that its encoding lacks. serde's traits do not reveal a
+    /// field with `#[serde(skip)]`, and another codec reveals no field at all.
+    #[doc(hidden)]
+    #[must_use]
+    fn may_skip_data() -> bool {
+        !Self::IS_ADDRESS
     }
 
     /// Writes `value` as if it had no codec, if it is a wire type. The purpose of `out` is a visit.
@@ -267,8 +271,6 @@ pub struct Protobuf;
 pub trait Coded: Sized + Send + 'static {
     /// The stable name of the type.
     const NAME: &'static str;
-    /// Whether a field has `#[serde(skip)]`.
-    const SKIPS_FIELD: bool = false;
     /// The codec that serializes the type.
     type Codec: MessageCodec<Self>;
 }
@@ -384,7 +386,7 @@ fn meaning<C: MessageCodec<T>, T>(bytes: &[u8]) -> Option<Vec<u8>> {
 /// `Schema::describe` of a type with a codec.
 pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     schema.coded(T::NAME, <T::Codec as MessageCodec<T>>::NAME);
-    schema.skips_data |= T::SKIPS_FIELD || <T::Codec as MessageCodec<T>>::SKIPS_VALUE;
+    schema.skips_data |= <T::Codec as MessageCodec<T>>::may_skip_data();
     // The description does not say what the value contains.
     if !<T::Codec as MessageCodec<T>>::IS_ADDRESS {
         schema.note_check();

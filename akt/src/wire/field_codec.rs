@@ -35,7 +35,6 @@ pub struct SkipCodec;
 impl<T: Default> MessageCodec<T> for SkipCodec {
     // It writes JSON, so that the HTTP API and the operators' tools can show the field.
     const NAME: &'static str = "json";
-    const SKIPS_VALUE: bool = true;
 
     fn encode(_: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         out.extend_from_slice(b"null");
@@ -53,7 +52,6 @@ pub struct CodedField<C, T>(pub(super) T, PhantomData<fn() -> C>);
 
 impl<C: MessageCodec<T>, T> MessageCodec<Self> for CodedField<C, T> {
     const NAME: &'static str = C::NAME;
-    const SKIPS_VALUE: bool = C::SKIPS_VALUE;
     const STRUCTURE: Option<super::document::Structure> = C::STRUCTURE;
     const TYPE_CHECK: Option<TypeCheck> = C::TYPE_CHECK;
 
@@ -63,6 +61,10 @@ impl<C: MessageCodec<T>, T> MessageCodec<Self> for CodedField<C, T> {
 
     fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
         Ok(Self(C::decode(bytes)?, PhantomData))
+    }
+
+    fn may_skip_data() -> bool {
+        C::may_skip_data()
     }
 }
 

@@ -253,6 +253,10 @@ where
         C::decode(bytes)
     }
 
+    fn may_skip_data() -> bool {
+        C::may_skip_data()
+    }
+
     fn note_stored_address(encoded: &[u8]) {
         C::note_stored_address(encoded);
     }

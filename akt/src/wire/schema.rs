@@ -152,7 +152,7 @@ pub struct SchemaWriter {
     /// Whether a part of the type declares a check.
     pub(super) has_check: bool,
     pub(super) has_failure: bool,
-    /// A codec leaves out a field that is declared to be skipped.
+    /// A part has a codec that may leave data out.
     pub(super) skips_data: bool,
     /// While it is set, the parts of a type are listed here instead of being described.
     outline: Option<Outline>,
@@ -257,8 +257,8 @@ impl WireType {
         schema.outline.unwrap_or_default()
     }
 
-    /// Returns `true` if a part of the type is declared to be left out of its encoding.
-    pub(crate) fn skips_data(self) -> bool {
+    /// Returns `true` if a part of the type may be left out of its encoding.
+    pub(crate) fn may_skip_data(self) -> bool {
         let mut schema = SchemaWriter::default();
         (self.describe)(&mut schema);
         schema.skips_data

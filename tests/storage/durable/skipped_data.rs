@@ -45,8 +45,6 @@ struct Plain {
 struct Parser {
     #[message(codec = json)]
     foreign: Foreign,
-    #[message(codec = json)]
-    untouched: ForeignWithoutClone,
     coded: Coded,
     nested: BTreeMap<u64, Plain>,
     #[message(codec = skip)]
@@ -58,12 +56,6 @@ struct Parser {
 
 #[handlers]
 impl Parser {
-    #[on(start)]
-    fn start(&mut self) {
-        self.untouched.cache = "a".to_owned();
-        self.untouched.text = "a".to_owned();
-    }
-
     /// An empty text is an error, which comes after all changes.
     #[handler]
     pub async fn set(&mut self, text: String, ctx: &mut Ctx<Self>) -> Result<(), ()> {
@@ -97,8 +89,6 @@ impl Parser {
         for field in [
             &self.foreign.text,
             &self.foreign.cache,
-            &self.untouched.text,
-            &self.untouched.cache,
             &self.coded.text,
             &self.coded.cache,
             &self.nested[&1].text,
@@ -127,7 +117,7 @@ async fn error_and_abort_restore_skipped_data_and_keep_the_memory() {
     pass(11).await;
 
     let window = ["a", "", "bb", "alarm"].map(str::to_owned).to_vec();
-    assert_eq!(parser.view().await, Ok(("a".repeat(10), window, 0)));
+    assert_eq!(parser.view().await, Ok(("a".repeat(8), window, 0)));
 }
 
 #[message]
@@ -137,6 +127,19 @@ struct Locked {
     cache: Mutex<u64>,
 }
 
+/// Its own attributes skip nothing.
+#[message(codec = cbor)]
+#[derive(Default, Serialize, Deserialize)]
+struct Outer(ForeignWithoutClone);
+
+/// It is not `Clone`, but is known to skip nothing.
+#[message]
+#[derive(Default)]
+struct Transparent {
+    value: serde_json::Value,
+    parser: Option<ParserRef>,
+}
+
 /// Declares a grain whose fallible handler uses the given field.
 macro_rules! with_lock {
     ($name:ident, $kind:tt, $field:ident, $($hook:tt)*) => {
@@ -144,7 +147,10 @@ macro_rules! with_lock {
         #[derive(Default)]
         struct $name {
             locks: Vec<Locked>,
-            numbers: Vec<u64>,
+            #[message(via(ForeignWithoutClone = serde))]
+            foreign: Vec<ForeignWithoutClone>,
+            outer: Vec<Outer>,
+            transparent: Vec<Transparent>,
         }
 
         #[handlers]
@@ -159,14 +165,18 @@ macro_rules! with_lock {
             #[handler]
             pub fn push(&mut self) {
                 self.locks.push(Locked::default());
-                self.numbers.push(*self.locks[0].cache.lock().unwrap());
+                *self.locks[0].cache.lock().unwrap() += 1;
+                self.transparent.push(Transparent::default());
+                assert!(self.foreign.iter().all(|it| it.cache == it.text));
             }
         }
     };
 }
 
 with_lock!(Lossy, "skipped.Lossy", locks,);
-with_lock!(Apart, "skipped.Apart", numbers,);
+with_lock!(Hidden, "skipped.Hidden", foreign,);
+with_lock!(Nested, "skipped.Nested", outer,);
+with_lock!(Apart, "skipped.Apart", transparent,);
 with_lock!(
     Repaired,
     "skipped.Repaired",
@@ -189,15 +199,22 @@ impl LossyActor {
 
 #[tokio::test(start_paused = true)]
 async fn skipped_data_without_a_clone_is_refused_only_where_an_undo_can_reach_it() {
-    let refusal = deploy::<Lossy>().await.err().unwrap();
-    assert!(refusal.contains("`locks` skips"), "{refusal}");
+    for (field, started) in [
+        ("locks", deploy::<Lossy>().await),
+        ("foreign", deploy::<Hidden>().await),
+        ("outer", deploy::<Nested>().await),
+    ] {
+        let refusal = started.err().unwrap();
+        let expected = format!("`{field}` is not `Clone`");
+        assert!(refusal.contains(&expected), "{refusal}");
+    }
 
     let node = deploy::<Apart>().await.unwrap();
     let apart = node.grain::<Apart>(1);
     apart.push().await.unwrap();
     let refused = node.transaction(apart.push()).await;
     assert!(
-        matches!(&refused, Err(TransactionError::Unsupported(text)) if text.contains("`locks` skips")),
+        matches!(&refused, Err(TransactionError::Unsupported(text)) if text.contains("`locks` is not `Clone`")),
         "{refused:?}"
     );
     apart.pop().await.unwrap();

@@ -8,11 +8,11 @@ use super::StoredSchema;
 use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::traits::{Actor, Protocol};
 
-/// A stored field that declares skipped data, and whose type is not `Clone`.
+/// A stored field that may hold skipped data, and whose type is not `Clone`.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 #[error(
-    "an undo cannot restore the data that the stored field `{0}` skips; derive `Clone` for its type, move that \
-     data to a `#[transient(keep)]` field, or repair it in an `#[on(abort)]` hook"
+    "the stored field `{0}` is not `Clone`, so an undo would reset any data that a codec in it skips; derive \
+     `Clone` for its type, or add an `#[on(abort)]` hook that repairs such data"
 )]
 pub(crate) struct UnrestorableField(pub(crate) &'static str);
 
@@ -88,7 +88,8 @@ impl UndoCheck {
         let mut schema = StoredSchema::default();
         (self.describe)(&mut schema);
         let types = schema.types.iter();
-        let fields = types.filter(|(name, ty)| schema.uncloned.contains(name) && ty.skips_data());
+        let fields =
+            types.filter(|(name, ty)| schema.uncloned.contains(name) && ty.may_skip_data());
         fields.map(|(name, _)| *name).collect()
     }
 }

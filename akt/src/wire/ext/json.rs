@@ -63,6 +63,10 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
         Ok(without_checks(|| serde_json::from_slice(bytes))?)
     }
 
+    fn may_skip_data() -> bool {
+        type_name::<T>() != type_name::<Value>()
+    }
+
     fn check_written_fields(value: &T, encoded: &[u8], made_up: MadeUp) -> Result<(), CodecError> {
         if type_name::<T>() == type_name::<Value>() {
             return Ok(());
