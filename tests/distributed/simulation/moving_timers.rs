@@ -175,7 +175,7 @@ fn shutdown_counts_only_the_timers_that_a_handler_has_set_and_that_cannot_move()
 }
 
 #[test]
-fn timers_move_while_the_store_is_down() {
+fn timers_move_while_the_store_is_down_and_asks_do_not_wait_for_it() {
     let log = Log::default();
     let mut sim = cluster(&log);
     sim.run_on(0, |node| async move {
@@ -185,7 +185,17 @@ fn timers_move_while_the_store_is_down() {
     });
     (0..3).for_each(|node| sim.cut_store(node));
     sim.shutdown(1);
-    sim.run_for(10 * SECOND);
+    sim.run_for(15 * SECOND);
+    let replies = sim.run_on(0, |node| async move {
+        let ask = |key| node.grain::<Stored>(key).arm_closure().into_future();
+        futures_util::future::join_all((0..KEYS).map(ask)).await
+    });
+    for reply in replies {
+        assert!(
+            matches!(reply, Ok(()) | Err(AskError::Store(_))),
+            "{reply:?}"
+        );
+    }
     sim.heal();
     sim.run_for(60 * SECOND);
     assert_eq!(log.all().len() as u64, KEYS);

@@ -287,6 +287,46 @@ async fn asks_are_refused_while_no_handler_can_run_and_tells_keep_their_order() 
 }
 
 #[tokio::test(start_paused = true)]
+async fn asks_are_refused_behind_a_handler_that_awaits_an_entry_and_tells_keep_their_order() {
+    for fault in [Fault::Down, Fault::Unreachable] {
+        let store = MemoryStore::new();
+        let node = host(&store).await;
+        let device = node.grain::<Device>(1);
+        device.note(1).await.unwrap();
+        store.inject(fault);
+        device.note(2).tell().unwrap();
+        pass(12).await;
+
+        for value in 1..4 {
+            let began = tokio::time::Instant::now();
+            device.reading(value).tell().unwrap();
+            assert_eq!(kind(device.reading(9).await), Unavailable, "{fault:?}");
+            assert!(began.elapsed() < secs(2), "{fault:?}");
+            pass(3).await;
+        }
+        store.heal();
+        pass(5).await;
+        assert_eq!(device.view().await, Ok((0, vec![1, 2, 3])), "{fault:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn ask_waits_behind_a_handler_whose_entry_is_only_slow() {
+    let store = MemoryStore::new();
+    let node = host(&store).await;
+    let device = node.grain::<Device>(1);
+    device.note(1).await.unwrap();
+    store.inject(Fault::Unreachable);
+    device.note(2).tell().unwrap();
+    let heal = async {
+        pass(3).await;
+        store.heal();
+    };
+    let (alarms, ()) = tokio::join!(device.alarm().into_future(), heal);
+    assert_eq!(alarms, Ok(1));
+}
+
+#[tokio::test(start_paused = true)]
 async fn write_that_waits_does_not_overwrite_a_newer_activation() {
     for fault in [Fault::Full, Fault::LostAck] {
         let store = MemoryStore::new();

@@ -168,7 +168,7 @@ impl<'t> Turn<'t> {
         } else if let Some(outcome) = self.cancel_hook_if_timed_out() {
             self.parked_future_ended(outcome);
         } else {
-            return Some(self.wait());
+            return Some(self.intercept_wait().unwrap_or_else(|| self.wait()));
         }
         None
     }

@@ -21,7 +21,7 @@ use crate::actor::cell::backlog::{Deferred, Origin};
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::observation::Running;
 use crate::actor::cell::raw::Outcome;
-use crate::actor::cell::turn::{Next, Turn};
+use crate::actor::cell::turn::{Exit, Next, Turn};
 use crate::actor::cell::{Activity, CellVTable, HookSlot, Parts, Phase, Step};
 use crate::actor::error::AskFault;
 use crate::actor::options::HandlerOptions;
@@ -233,11 +233,21 @@ impl Turn<'_> {
         polled
     }
 
+    /// Precedes the wait for a parked future. Returns how the turn ends, if it has refused the asks behind that.
+    #[inline]
+    pub(in crate::actor::cell) fn intercept_wait(&mut self) -> Option<Exit> {
+        if self.vtable().is_durable() {
+            return self.refuse_asks_behind_future();
+        }
+        None
+    }
+
     /// Follows the end of a parked future. A failed commit replaces its outcome.
     #[inline]
     pub(in crate::actor::cell) fn after_future(&mut self, outcome: Outcome) -> Outcome {
         self.after_user_code();
         if self.vtable().is_durable() {
+            self.forget_search();
             return self.end_step(outcome);
         }
         outcome

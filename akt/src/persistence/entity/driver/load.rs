@@ -5,12 +5,12 @@ use std::pin::pin;
 
 use tokio::sync::SemaphorePermit;
 
-use super::outage::must_retry;
+use super::outage::{Waiting, must_retry};
 use super::writes::{Sharing, complete_and_write, submit};
 use crate::actor::admission::{Operation, Permit};
 use crate::actor::step::Recovered;
 use crate::actor::{StoreError, StoreErrorKind, StoredState};
-use crate::base::limits::{OUTAGE_BACKOFF, STORE_RECOVERY_WAIT};
+use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;
 use crate::base::time;
 use crate::persistence::backfill::{self, LatestEvent};
@@ -114,7 +114,7 @@ pub(crate) async fn recover(
     fields: &mut dyn StoredState,
 ) -> Result<(), StoreError> {
     let owner = entity.actor.base().owner();
-    let mut admitted_with = owner.and_then(|owner| owner.take_permit());
+    let admitted_with = owner.and_then(|owner| owner.take_permit());
     let has_overdue = follow_previous(entity, fields).await?;
     if entity.initial.get().is_none() {
         let initial = format::encode_state(fields)?;
@@ -127,15 +127,13 @@ pub(crate) async fn recover(
     if has_moved_state {
         entity.patience.note_memory();
     }
-    let mut delays = OUTAGE_BACKOFF.delays();
-    let (connection, _permit, mut loaded) = loop {
-        match admit_and_load(entity, fields, admitted_with.take()).await {
-            Err(error) if has_moved_state && must_retry(entity, &error) => {}
-            result => break result?,
-        }
-        time::sleep(delays.next().unwrap_or_default()).await;
-        entity.codec().reset(fields)?;
-    };
+    let (connection, _permit, mut loaded) =
+        match admit_and_load(entity, fields, admitted_with).await {
+            Err(error) if has_moved_state && must_retry(entity, &error) => {
+                Box::pin(load_after_outage(entity, fields, error)).await?
+            }
+            result => result?,
+        };
     if entity.options.records_changes && Box::pin(record_state(entity, &loaded.stored)).await? {
         entity.codec().reset(fields)?;
         loaded = Box::pin(load(entity, connection, fields, None)).await?;
@@ -179,6 +177,23 @@ pub(crate) async fn recover(
         core.waits().recovered = Some(Box::new(recovered));
     }
     Ok(())
+}
+
+/// Repeats a load that has failed with `error`, until the store answers.
+async fn load_after_outage<'a>(
+    entity: &'a Entity,
+    fields: &mut dyn StoredState,
+    mut error: StoreError,
+) -> Result<(&'a Connection, SemaphorePermit<'a>, LoadedRow), StoreError> {
+    let mut waiting = Waiting::begin(entity);
+    loop {
+        waiting.pause(&error).await;
+        entity.codec().reset(fields)?;
+        error = match waiting.during(admit_and_load(entity, fields, None)).await {
+            Err(error) if must_retry(entity, &error) => error,
+            result => return result,
+        };
+    }
 }
 
 async fn admit_and_load<'a>(

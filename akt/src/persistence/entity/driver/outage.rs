@@ -2,13 +2,15 @@
 //!
 //! Any other activation ends at its first failed operation, which tells its callers at once that nothing was written.
 
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 
 use crate::actor::step::output::Output;
 use crate::actor::{AskFault, StoreError, StoreErrorKind};
+use crate::base::backoff::Delays;
 use crate::base::limits::{OUTAGE_BACKOFF, OUTAGE_REPLY_WAIT};
 use crate::base::panic::contain;
-use crate::base::time;
+use crate::base::time::{self, Instant};
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::env::Env;
 use crate::persistence::store::unavailable;
@@ -44,7 +46,7 @@ impl Patience {
 
     pub(in crate::persistence::entity) fn outage(&self) -> Option<StoreError> {
         self.is_waiting()
-            .then(|| unavailable("an earlier write is waiting for the store to return"))
+            .then(|| unavailable("an earlier operation is waiting for the store to return"))
     }
 }
 
@@ -59,23 +61,53 @@ impl Entity {
     }
 }
 
-/// Counts an operation as waiting until it is dropped.
-struct Waiting<'a>(&'a Entity);
+/// Counts an operation that has failed as waiting, until it is dropped.
+pub(super) struct Waiting<'a> {
+    entity: &'a Entity,
+    since: Instant,
+    delays: Delays,
+}
 
 impl<'a> Waiting<'a> {
-    fn begin(entity: &'a Entity) -> Self {
+    pub(super) fn begin(entity: &'a Entity) -> Self {
         let mut core = entity.core();
         entity.patience.waiting.fetch_add(1, Ordering::Relaxed);
         // A hook's refusal is not held, so a hook must not decide from a state that is being verified.
         core.set_stalled(!entity.actor.base().has_call_hook());
-        Self(entity)
+        Self {
+            entity,
+            since: time::now(),
+            delays: OUTAGE_BACKOFF.delays(),
+        }
+    }
+
+    /// Waits for the time of the next attempt.
+    pub(super) async fn pause(&mut self, error: &StoreError) {
+        if time::now().saturating_duration_since(self.since) >= OUTAGE_REPLY_WAIT {
+            fail_waiting_replies(self.entity, error);
+        }
+        self.entity.actor.wake();
+        let delay = self.delays.next().unwrap_or_default();
+        self.during(time::sleep(delay)).await;
+    }
+
+    /// Awaits `future`, and keeps waking the actor. One that waits for this operation is not woken by a message, and
+    /// refuses its asks whenever it is woken.
+    pub(super) async fn during<F: Future>(&self, future: F) -> F::Output {
+        let mut future = pin!(future);
+        loop {
+            if let Some(output) = time::within(OUTAGE_REPLY_WAIT, future.as_mut()).await {
+                return output;
+            }
+            self.entity.actor.wake();
+        }
     }
 }
 
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
-        let mut core = self.0.core();
-        let before = self.0.patience.waiting.fetch_sub(1, Ordering::Relaxed);
+        let mut core = self.entity.core();
+        let before = self.entity.patience.waiting.fetch_sub(1, Ordering::Relaxed);
         if before == 1 {
             core.set_stalled(false);
         }
@@ -96,20 +128,18 @@ pub(super) async fn outlast<T, F: Future<Output = Result<T, StoreError>>>(
     entity: &Entity,
     mut attempt: impl FnMut() -> F,
 ) -> Result<T, StoreError> {
-    let mut waiting = None;
+    let mut waiting: Option<Waiting<'_>> = None;
     loop {
-        let error = match attempt().await {
+        let attempted = match &waiting {
+            None => attempt().await,
+            Some(waiting) => Box::pin(waiting.during(attempt())).await,
+        };
+        let error = match attempted {
             Err(error) if must_retry(entity, &error) => error,
             result => return result,
         };
-        let (_, since, delays) = waiting
-            .get_or_insert_with(|| (Waiting::begin(entity), time::now(), OUTAGE_BACKOFF.delays()));
-        if time::now().saturating_duration_since(*since) >= OUTAGE_REPLY_WAIT {
-            fail_waiting_replies(entity, &error);
-        }
-        // An actor that waits for this operation refuses its asks whenever it is woken.
-        entity.actor.wake();
-        time::sleep(delays.next().unwrap_or_default()).await;
+        let waiting = waiting.get_or_insert_with(|| Waiting::begin(entity));
+        Box::pin(waiting.pause(&error)).await;
         if entity.has_ended() {
             return Err(error);
         }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::actor::cell::Phase;
 use crate::actor::cell::backlog::{Deferred, Origin, Position, Reason};
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::turn::{Exit, Turn};
@@ -79,6 +80,36 @@ impl Turn<'_> {
         }
         self.return_permits();
         exit
+    }
+
+    /// Refuses the asks behind a parked handler, hook or load during an outage. Returns `None` if it leaves them alone.
+    pub(in crate::actor::cell::hosted) fn refuse_asks_behind_future(&mut self) -> Option<Exit> {
+        let session = self.session()?;
+        session.gate.outage()?;
+        let searched_at = session.searched_at;
+
+        // The asks of an actor that is ending may be for its next activation.
+        let lifecycle = self.lifecycle();
+        let is_staying = matches!(
+            lifecycle.phase(),
+            Phase::New | Phase::Started | Phase::Running
+        ) && lifecycle.stop().is_none()
+            && !lifecycle.is_suspended();
+        if !is_staying || self.is_waiting_to_move() {
+            return None;
+        }
+        Some(match self.refuse_waiting_asks(searched_at) {
+            // Others take an idle actor to have no parked future.
+            Exit::Idle => Exit::Suspend,
+            exit => exit,
+        })
+    }
+
+    /// Follows the end of a parked future, which may have unstashed asks since the last search.
+    pub(in crate::actor::cell::hosted) fn forget_search(&mut self) {
+        if let Some(session) = self.session() {
+            session.searched_at = None;
+        }
     }
 
     fn refuse_ready_asks(&mut self) {
