@@ -17,6 +17,7 @@ use crate::grain::directory::keep_alive::KeptKeys;
 use crate::grain::directory::vtable::KindVTable;
 use crate::grain::migration::{MigratedField, Migration};
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
+use crate::grain::subscription::Subscribing;
 use crate::remote::Remote;
 use crate::schema::{AddToLock, Contracts};
 use crate::supervision::{Directive, ErasedFailure, Failure, Restart};
@@ -81,8 +82,7 @@ pub(crate) struct Registration {
     pub(super) is_by_slice: bool,
     /// Set if grains of this kind can be kept alive.
     pub(super) kept: Option<KeptKeys>,
-    /// Subscriptions of `ctx.this()` end with the activation.
-    pub(super) has_transient_subscriptions: bool,
+    pub(super) subscribing: Subscribing,
     pub(super) home: Option<Home>,
     /// Identifies the `home` function and its settings within this executable. It is `None` if the function captures data.
     pub(super) home_id: Option<u64>,
@@ -270,7 +270,7 @@ impl<G: Grain> GrainKind<G> {
             is_by_slice: false,
             // akt 0.1 has listed durable grains in the control log too.
             kept: G::DURABILITY.map(|_| KeptKeys::default()),
-            has_transient_subscriptions: false,
+            subscribing: Subscribing::InStartHook,
             home: None,
             home_id: None,
             max_active: None,
@@ -344,7 +344,16 @@ impl<G: Grain> GrainKind<G> {
     /// By default, they outlast passivation, and the grain is activated again after a move or a crash, so that its
     /// start hook can subscribe again.
     pub fn transient_subscriptions(mut self) -> Self {
-        self.erased.has_transient_subscriptions = true;
+        self.erased.subscribing = Subscribing::Transient;
+        self
+    }
+
+    /// Lets any code subscribe a grain's `ctx.this()` to a topic, by declaring that the start hook makes each such
+    /// subscription again, for example from a stored field. This replaces `transient_subscriptions`.
+    ///
+    /// By default, only a start hook can subscribe it, because a move or a crash ends the subscription.
+    pub fn resubscribes_on_start(mut self) -> Self {
+        self.erased.subscribing = Subscribing::AgainOnStart;
         self
     }
 

@@ -44,6 +44,13 @@ impl Listener {
     pub fn ping(&self) {}
 
     #[handler]
+    pub fn is_refused(&self, topic: String, ctx: &Ctx<Self>) -> bool {
+        let topic = ctx.system().topic::<u64>(&topic).unwrap();
+        let subscribed = topic.subscribe(ctx.this().as_actor_ref());
+        matches!(subscribed, Err(TopicError::OutsideStartHook(_)))
+    }
+
+    #[handler]
     pub fn unsubscribe(&self, ctx: &Ctx<Self>) {
         assert!(news(&ctx.system()).unsubscribe(ctx.this().as_actor_ref()));
     }
@@ -99,7 +106,7 @@ impl Hookless {
     #[handler]
     pub fn is_refused(&self, ctx: &Ctx<Self>) -> bool {
         let subscribed = news(&ctx.system()).subscribe(ctx.this().as_actor_ref());
-        matches!(subscribed, Err(TopicError::NoStartHook(_)))
+        matches!(subscribed, Err(TopicError::OutsideStartHook(_)))
     }
 }
 
@@ -115,7 +122,7 @@ impl DurableHookless {
     #[handler]
     pub fn is_refused(&self, ctx: &Ctx<Self>) -> bool {
         let subscribed = news(&ctx.system()).subscribe(ctx.this().as_actor_ref());
-        matches!(subscribed, Err(TopicError::NoStartHook(_)))
+        matches!(subscribed, Err(TopicError::OutsideStartHook(_)))
     }
 }
 
@@ -124,7 +131,7 @@ fn kind<G: akt::grain::GrainSpec>(is_transient: bool) -> GrainKind<G> {
     if is_transient {
         kind.transient_subscriptions()
     } else {
-        kind
+        kind.resubscribes_on_start()
     }
 }
 
@@ -286,6 +293,34 @@ fn grain_without_a_start_hook_is_refused_in_a_cluster() {
             news(node.system())
                 .subscribe(from_outside.as_actor_ref())
                 .unwrap();
+        });
+    }
+}
+
+#[test]
+fn handler_makes_a_new_subscription_only_if_its_kind_says_what_a_crash_does() {
+    type Declare = fn(GrainKind<Listener>) -> GrainKind<Listener>;
+    let kinds: [(Declare, bool); 3] = [
+        (|kind| kind, true),
+        (GrainKind::resubscribes_on_start, false),
+        (GrainKind::transient_subscriptions, false),
+    ];
+    for (declare, is_refused) in kinds {
+        let mut sim = Simulation::new(seed(), 1, move |_, node| {
+            node.system(|system| system.extension::<Log>(Log::default()))
+                .grain_kind(declare(GrainKind::default()))
+        });
+        sim.start_all();
+        sim.run_on(0, move |node| async move {
+            let listener = node.grain::<Listener>(0);
+            // The start hook has made this subscription.
+            assert_eq!(listener.is_refused("news".to_owned()).await, Ok(false));
+            let refused = listener.is_refused("sports".to_owned()).await;
+            assert_eq!(refused, Ok(is_refused));
+
+            let sports = node.system().topic::<u64>("sports").unwrap();
+            assert_eq!(sports.subscribers().is_empty(), is_refused);
+            assert_eq!(news(node.system()).subscribers().len(), 1);
         });
     }
 }

@@ -73,6 +73,12 @@ pub(crate) fn is_starting() -> bool {
     with_setup(|_| ()).is_some()
 }
 
+/// Returns `true` if a start hook of the actor `uid` is running.
+#[cfg(feature = "cluster")]
+pub(crate) fn is_actor_starting(uid: u64) -> bool {
+    current::uid() == uid && is_starting()
+}
+
 /// If a start hook is running, gives its instance the result of `owned`, which must run no user code.
 pub(crate) fn own<T: Owned>(owned: impl FnOnce() -> T) {
     with_setup(|setup| setup.current.push(Box::new(owned())));

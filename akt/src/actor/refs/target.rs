@@ -115,8 +115,8 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
-    /// Returns `true` for a grain's `ctx.this()` if a crash would end its subscriptions, and it has no start hook to
-    /// make them again.
+    /// Returns `true` for a grain's `ctx.this()` if a crash would end a subscription that is made now, and nothing is
+    /// known to make it again.
     #[doc(hidden)]
     fn cannot_subscribe_again(&self) -> bool {
         false

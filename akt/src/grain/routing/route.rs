@@ -26,7 +26,7 @@ use crate::grain::directory::vtable::{AnyKey, KindVTable};
 use crate::grain::routing::route_cache::RouteCache;
 use crate::grain::routing::router::grain;
 use crate::grain::service::{Service, host_of};
-use crate::grain::subscription::{cannot_subscribe_again, subscribe};
+use crate::grain::subscription::{Subscribing, cannot_subscribe_again, subscribe};
 use crate::remote::{Locator, Remote, hash_of};
 use crate::system::ActorSystem;
 use crate::wire::{KeyBytes, KeyError};
@@ -327,15 +327,17 @@ impl Route {
         let origin = self.origin.as_ref()?;
         let (host, bytes) = self.host_and_key().ok()?;
         // Each activation is then a subscriber of its own.
-        if host.is_stateless() || host.kind.as_ref()?.has_transient_subscriptions {
+        if host.is_stateless() || host.kind.as_ref()?.subscribing == Subscribing::Transient {
             return None;
         }
         Some(host.subscriptions.uid(bytes).unwrap_or(origin.uid()))
     }
 
     pub(in crate::grain) fn cannot_subscribe_again(&self) -> bool {
-        self.subscriber_id().is_some()
-            && (self.host_and_key()).is_ok_and(|(host, _)| cannot_subscribe_again(host))
+        let (Some(origin), Ok((host, _))) = (&self.origin, self.host_and_key()) else {
+            return false;
+        };
+        !host.is_stateless() && cannot_subscribe_again(host, origin.uid())
     }
 
     pub(in crate::grain) fn subscribe_grain(&self) -> Option<BoxFuture<'static, StopReason>> {

@@ -23,6 +23,17 @@ use crate::grain::directory::host::Host;
 use crate::grain::directory::residents::Check;
 use crate::wire::KeyBytes;
 
+/// What a kind has declared about the subscriptions of `ctx.this()`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Subscribing {
+    /// Only a start hook subscribes to topics, so the next activation does so too.
+    InStartHook,
+    /// Any code subscribes, and a start hook makes those subscriptions again.
+    AgainOnStart,
+    /// They end with the activation.
+    Transient,
+}
+
 /// The grains of one kind that have subscribed on this node.
 #[derive(Default)]
 pub(super) struct Subscriptions {
@@ -90,10 +101,18 @@ pub(super) fn subscribe(
     async move { subscription.wait().await }
 }
 
-/// Returns `true` if a crash would end the grain's subscription, and nothing could make it again.
-pub(super) fn cannot_subscribe_again(host: &Host) -> bool {
+/// Returns `true` if a crash would end a subscription that is made now for activation `uid`, and nothing is known to
+/// make it again.
+pub(super) fn cannot_subscribe_again(host: &Host, uid: u64) -> bool {
     // Without a cluster or a store, the grain itself ends with the process.
-    !host.vtable.has_start_hook && (host.is_durable() || host.router.remote().is_some())
+    if !host.is_durable() && host.router.remote().is_none() {
+        return false;
+    }
+    match host.kind.as_ref().map(|kind| kind.subscribing) {
+        Some(Subscribing::InStartHook) => !setup::is_actor_starting(uid),
+        Some(Subscribing::AgainOnStart) => !host.vtable.has_start_hook,
+        Some(Subscribing::Transient) | None => false,
+    }
 }
 
 /// Arranges that the next owner activates the grain if this node is lost.

@@ -237,7 +237,8 @@ impl<M: Clone + Send + 'static> Topic<M> {
     /// # Errors
     ///
     /// Fails if there are [too many](crate::system::ActorSystemBuilder::max_topic_subscribers)
-    /// subscribers, the system has shut down, or a grain has [no start hook](TopicError::NoStartHook).
+    /// subscribers, the system has shut down, or a grain is subscribed
+    /// [outside its start hook](TopicError::OutsideStartHook).
     pub fn subscribe<P: Accepts<M>>(&self, actor: &ActorRef<P>) -> Result<(), TopicError> {
         self.subscribe_recipient(actor.recipient())
     }

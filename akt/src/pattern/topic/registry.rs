@@ -49,12 +49,13 @@ pub enum TopicError {
          `max_topic_subscribers`"
     )]
     TooManySubscribers(usize),
-    /// The grain at this path has no start hook, so nothing would subscribe it again after a crash.
+    /// The grain at this path was subscribed outside its start hook, so nothing is known to subscribe it again after a
+    /// move or a crash.
     #[error(
-        "a crash would end the subscription of `{0}`, which has no start hook; subscribe in `#[on(start)]`, \
-         or register the kind with `transient_subscriptions`"
+        "a crash would end this subscription of `{0}`; make it in `#[on(start)]`, or repeat it there and register \
+         the kind with `resubscribes_on_start`, or register the kind with `transient_subscriptions`"
     )]
-    NoStartHook(String),
+    OutsideStartHook(String),
     /// The system has shut down.
     #[error("cannot subscribe: the system has shut down")]
     ShutDown,
@@ -301,7 +302,10 @@ impl<M: Send + 'static> Registry<M> {
             return Err(TopicError::NameInvalid(group.to_owned()));
         }
         if recipient.cannot_subscribe_again() {
-            return Err(TopicError::NoStartHook(recipient.path().to_string()));
+            if self.holds(subject, recipient.key(), group) {
+                return Ok(());
+            }
+            return Err(TopicError::OutsideStartHook(recipient.path().to_string()));
         }
         let recipient = recipient.to_subscriber();
         let id = self.next.fetch_add(1, Ordering::Relaxed);
@@ -326,6 +330,12 @@ impl<M: Send + 'static> Registry<M> {
             subscriber.watched_by(task);
         }
         Ok(())
+    }
+
+    fn holds(&self, subject: &Subject, key: Key, group: Option<&str>) -> bool {
+        let mut state = self.state.lock();
+        let members = state.members(subject);
+        members.is_some_and(|members| members.holds(key, group))
     }
 
     fn add(
