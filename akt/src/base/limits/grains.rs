@@ -45,10 +45,6 @@ pub(crate) const GRAIN_DRAIN: Duration = Duration::from_secs(5);
 /// [`REMOTE_QUEUE_FRAMES`](super::REMOTE_QUEUE_FRAMES), because remote senders get no backpressure from a grain.
 pub(crate) const GRAIN_HANDOFF_WAITING: usize = super::REMOTE_QUEUE_FRAMES;
 
-/// The number of subscribed grains that have moved to a node and wait to be activated there. Further
-/// ones stay inactive until they are called.
-pub(crate) const GRAIN_MOVED_SUBSCRIBERS: usize = 1 << 20;
-
 /// How long calls wait for a handoff before they fail with `SendFault::GrainMoving`.
 pub(crate) const GRAIN_HANDOFF_TIMEOUT: Duration = Duration::from_secs(30);
 

@@ -4,6 +4,7 @@
 //! them and limits the rate. Nothing else would call a grain that only listens, so it also repeats an
 //! activation that fails. The grains of a crashed node join the same queue.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -12,12 +13,12 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::future::{join, join_all};
 use futures_util::stream::FuturesUnordered;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::sync::mpsc;
+use tokio::sync::Notify;
 
 use super::{confirm, copies};
 use crate::base::backoff::Backoff;
-use crate::base::limits::GRAIN_MOVED_SUBSCRIBERS;
 use crate::base::time::{self, Instant};
 use crate::grain::directory::entry::Entry;
 use crate::grain::directory::host::Host;
@@ -61,8 +62,20 @@ struct Queued {
 }
 
 /// The queue of the grains that this node must activate.
-#[derive(Clone)]
-pub(super) struct Arrivals(mpsc::Sender<Queued>);
+///
+/// A grain is in it at most once, although each change of the cluster adopts it again. So the number of subscribed
+/// grains bounds the queue, and it never has to refuse one.
+#[derive(Default)]
+pub(super) struct Arrivals {
+    queue: Mutex<Queue>,
+    pushed: Notify,
+}
+
+#[derive(Default)]
+struct Queue {
+    order: VecDeque<(KindId, Bytes)>,
+    requests: BTreeMap<(KindId, Bytes), Queued>,
+}
 
 impl Arrivals {
     pub(super) fn adopt(&self, kind: KindId, key: Bytes) {
@@ -70,16 +83,43 @@ impl Arrivals {
     }
 
     fn push(&self, request: Activate, is_adopted: bool) {
+        let grain = (request.kind, request.key.clone());
         let queued = Queued {
             request,
             arrived: time::now(),
             failures: 0,
             is_adopted,
         };
-        if self.0.try_send(queued).is_err() && !self.0.is_closed() {
-            tracing::warn!(
-                "too many subscribed grains moved here; one stays inactive until it is called"
-            );
+        let mut queue = self.queue.lock();
+        match queue.requests.get_mut(&grain) {
+            // Another node's request is carried out even if this node's copy lacks the key.
+            Some(_) if is_adopted => {}
+            Some(earlier) => *earlier = queued,
+            None => {
+                queue.order.push_back(grain.clone());
+                queue.requests.insert(grain, queued);
+                self.pushed.notify_one();
+            }
+        }
+    }
+
+    fn pop(&self) -> Option<Queued> {
+        let mut queue = self.queue.lock();
+        let Some(grain) = queue.order.pop_front() else {
+            queue.order.shrink_to_fit();
+            return None;
+        };
+        queue.requests.remove(&grain)
+    }
+
+    async fn next(&self) -> Queued {
+        loop {
+            // Grains that are active already are not paced.
+            tokio::task::consume_budget().await;
+            if let Some(queued) = self.pop() {
+                return queued;
+            }
+            self.pushed.notified().await;
         }
     }
 }
@@ -122,11 +162,12 @@ pub(in crate::grain) fn serve(
     remote: &Remote,
     service: Arc<Service>,
 ) -> impl Future<Output = ()> + Send + use<> {
-    let (sender, queue) = mpsc::channel(GRAIN_MOVED_SUBSCRIBERS);
-    let arrivals = Arrivals(sender);
-    let requested = arrivals.clone();
+    let arrivals = Arc::new(Arrivals::default());
+    let requested = Arc::downgrade(&arrivals);
     remote.handle(move |_, request: Activate| {
-        requested.push(request, false);
+        if let Some(arrivals) = requested.upgrade() {
+            arrivals.push(request, false);
+        }
         std::future::ready(())
     });
     copies::serve(remote, Arc::downgrade(&service));
@@ -138,19 +179,18 @@ pub(in crate::grain) fn serve(
                 copying.push(copies::run(host, &remote, &arrivals));
             }
         }
-        join(join_all(copying), activate_queued(&service, queue)).await;
+        join(join_all(copying), activate_queued(&service, &arrivals)).await;
     }
 }
 
-async fn activate_queued(service: &Service, mut queue: mpsc::Receiver<Queued>) {
+async fn activate_queued(service: &Service, arrivals: &Arrivals) {
     let mut pace = Pace::new(service.coordinator().hosting.reactivation_rate);
     let mut starting = FuturesUnordered::new();
     loop {
         let next = tokio::select! {
             biased;
             Some(failed) = starting.next() => failed,
-            Some(queued) = queue.recv(), if starting.len() < GRAIN_MOVED_SUBSCRIBERS => Some(queued),
-            else => return,
+            queued = arrivals.next() => Some(queued),
         };
         if let Some(mut queued) = next
             && let Some(host) = service.any_host(queued.request.kind)
@@ -234,5 +274,37 @@ async fn is_owned_or_forward(host: &Host, queued: &mut Queued) -> bool {
             return false;
         }
         time::within(left, coordinator.changed(epoch)).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+
+    use super::{Activate, Arrivals};
+    use crate::wire::KindId;
+
+    #[test]
+    fn grain_is_queued_once_and_keeps_its_place_and_its_request() {
+        let arrivals = Arrivals::default();
+        let key = Bytes::from_static(b"key");
+        for round in 0..3 {
+            for kind in [3, 1, 2] {
+                arrivals.adopt(KindId(kind), key.clone());
+            }
+            if round == 1 {
+                let kind = KindId(1);
+                let key = key.clone();
+                arrivals.push(Activate { kind, key, hops: 0 }, false);
+            }
+        }
+        let queued = std::iter::from_fn(|| arrivals.pop());
+        let queued: Vec<_> = queued
+            .map(|it| (it.request.kind.0, it.is_adopted))
+            .collect();
+        assert_eq!(queued, [(3, true), (1, false), (2, true)]);
+
+        arrivals.adopt(KindId(1), key);
+        assert!(arrivals.pop().is_some());
     }
 }
