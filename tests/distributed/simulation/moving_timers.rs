@@ -175,6 +175,23 @@ fn shutdown_counts_only_the_timers_that_a_handler_has_set_and_that_cannot_move()
 }
 
 #[test]
+fn last_host_counts_the_timers_that_a_handler_has_set() {
+    let mut sim = Simulation::new(seed(), 1, |_, node| node.grain::<Hooked>());
+    sim.start_all();
+    let dropped = sim.run_on(0, |node| async move {
+        let [armed, disarmed, stopped] = [1, 2, 3].map(|key| node.grain::<Hooked>(key));
+        for grain in [&armed, &disarmed, &stopped] {
+            grain.arm().await.unwrap();
+        }
+        disarmed.disarm().await.unwrap();
+        stopped.stop();
+        tokio::time::sleep(SECOND).await;
+        node.shutdown().await.dropped
+    });
+    assert_eq!(dropped, 1);
+}
+
+#[test]
 fn timers_move_while_the_store_is_down_and_asks_do_not_wait_for_it() {
     let log = Log::default();
     let mut sim = cluster(&log);

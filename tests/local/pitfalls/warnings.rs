@@ -8,7 +8,6 @@ use akt_tests::support::{Warnings, settle};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const LOST_ERROR: &str = "a handler returned `Err` for a tell";
-const LOST_TIMER: &str = "passivation canceled a timer";
 
 #[actor]
 struct Parser;
@@ -111,20 +110,16 @@ async fn discarded_tell_is_reported() {
 
 #[tokio::test(start_paused = true)]
 async fn grain_is_not_passivated_before_its_timer_fires() {
-    let warnings = Warnings::capture();
     let node = shop().await;
     node.grain::<Order>(0).expire_in(30).await.unwrap();
     for active in [1, 0] {
         tokio::time::sleep(20 * MINUTE).await;
         assert_eq!(node.grains().count(), active);
     }
-    assert!(!warnings.take().contains(LOST_TIMER));
 }
 
 #[actor]
-struct Session {
-    cancels: bool,
-}
+struct Session;
 
 #[handlers]
 impl Session {
@@ -134,34 +129,22 @@ impl Session {
         ctx.timer("expiry").run_once(30 * MINUTE, |_, _| ());
     }
 
-    #[on(stop)]
-    fn stop(&mut self, ctx: &mut Ctx<Self>) {
-        if self.cancels {
-            ctx.cancel_timer("expiry");
-        }
-    }
-
     #[handler]
-    pub fn end(&self, ctx: &mut Ctx<Self>) {
-        ctx.stop();
+    pub fn cancel(&self, ctx: &mut Ctx<Self>) {
+        ctx.cancel_timer("expiry");
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_a_pending_one_shot_timer_of_a_passivated_actor_is_reported() {
-    let warnings = Warnings::capture();
+async fn actor_is_passivated_only_after_its_one_shot_timer_has_fired_or_is_canceled() {
     let system = ActorSystem::new("warnings").unwrap();
-    let spawn = |cancels| {
-        system
-            .spawn(Session { cancels })
-            .passivate(Passivation::Idle(MINUTE))
-    };
-    let stopped = spawn(false).await.unwrap();
-    stopped.end().await.unwrap();
-    stopped.stopped().await;
-    spawn(true).await.unwrap().stopped().await;
-    assert_eq!(warnings.take(), "");
-
-    spawn(false).await.unwrap().stopped().await;
-    assert!(warnings.take().contains(LOST_TIMER));
+    let spawn = || system.spawn(Session).passivate(Passivation::Idle(MINUTE));
+    let waiting = spawn().await.unwrap();
+    let canceled = spawn().await.unwrap();
+    canceled.cancel().await.unwrap();
+    for is_stopped in [false, true] {
+        tokio::time::sleep(20 * MINUTE).await;
+        assert_eq!(waiting.is_stopped(), is_stopped);
+        assert!(canceled.is_stopped());
+    }
 }

@@ -26,15 +26,6 @@ pub(super) fn hook_failed(path: &ActorPath, hook: &str, error: &dyn Display) {
     tracing::error!(actor.path = ?path, error = %Sanitized(&error), hook, "lifecycle hook failed");
 }
 
-pub(super) fn canceled_timer(path: &ActorPath, timer: &str) {
-    tracing::warn!(
-        actor.path = ?path,
-        ?timer,
-        "passivation canceled a timer before it fired; use a reminder or a schedule, or cancel the \
-         timer in the stop hook"
-    );
-}
-
 impl Base {
     /// Warns, once for each handler, of an error that nobody receives.
     #[cold]

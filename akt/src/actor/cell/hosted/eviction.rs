@@ -123,7 +123,7 @@ impl Turn<'_> {
             || self.idle().is_some_and(|idle| idle.paused)
             || self
                 .work_if_any()
-                .is_some_and(|work| work.timers.any_one_shot().is_some())
+                .is_some_and(|work| work.timers.has_one_shot())
             || (scope == EvictionScope::Lossless && self.has_runtime_state())
     }
 }

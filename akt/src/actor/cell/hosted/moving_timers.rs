@@ -55,15 +55,13 @@ fn serialize(timer: &mut Timer) -> Option<TimedCall> {
 }
 
 impl Turn<'_> {
-    /// Gives the timers of an activation that has stopped for a move to its owner.
+    /// Gives the timers of an activation that has stopped for a move to its owner. A shutdown counts the deadlines
+    /// that cannot move, which are all of them on the last host of a kind.
     pub(super) fn pass_on_timers(&mut self) {
-        let Some(owner) = self
-            .base()
-            .owner()
-            .filter(|it| it.is_moving() && !it.is_stale())
-        else {
+        let Some(owner) = self.base().owner().filter(|it| !it.is_stale()) else {
             return;
         };
+        let is_moving = owner.is_moving();
         let services = self.base().services();
         let Some(work) = self.work_if_any().filter(|work| !work.timers.is_empty()) else {
             return;
@@ -73,15 +71,19 @@ impl Turn<'_> {
         for (key, timer, is_from_start) in work.timers.iter_mut() {
             let is_pending = matches!(timer.trigger, Trigger::Once(_)) && timer.waiting == 0;
             let mut call = None;
-            // Serialization runs user code.
-            contain(|| services.enter(&mut || call = serialize(timer)));
+            if is_moving {
+                // Serialization runs user code.
+                contain(|| services.enter(&mut || call = serialize(timer)));
+            }
             // The next activation's start hook sets its own timers again, but cannot know a handler's deadline.
             lost += u64::from(is_pending && call.is_none() && !is_from_start);
             let key = key.to_owned();
             moving.push(MovingTimer { key, call });
         }
         contain(|| services.note_dropped(lost, &|| owner.path()));
-        owner.keep_timers(moving);
+        if is_moving {
+            owner.keep_timers(moving);
+        }
     }
 
     /// Sets the timers that have moved here. Each replaces one that a start hook has set, so it keeps its deadline.

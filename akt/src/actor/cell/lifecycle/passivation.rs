@@ -19,14 +19,12 @@
 
 use std::time::Duration;
 
+use crate::actor::cell::Due;
 use crate::actor::cell::services::TimerEvent;
 use crate::actor::cell::turn::Turn;
-use crate::actor::cell::{Due, log};
 use crate::actor::event::Lifecycle;
-use crate::actor::message::StopReason;
 use crate::actor::options::Passivation;
 use crate::base::limits::PASSIVATION_POLL_INTERVAL;
-use crate::base::panic::contain;
 use crate::base::time::{self, Instant};
 
 /// A passivation command.
@@ -203,10 +201,10 @@ impl Turn<'_> {
         {
             return false;
         }
-        // No timer is needed: a reply wakes the actor, and unstashing takes a message.
+        // No check is scheduled: a reply or a timer wakes the actor, and unstashing takes a message.
         if self
             .work_if_any()
-            .is_some_and(|work| work.prevents_passivation())
+            .is_some_and(|work| work.prevents_passivation() || work.timers.has_one_shot())
         {
             return false;
         }
@@ -223,23 +221,6 @@ impl Turn<'_> {
             .event(|path, uid| Lifecycle::Passivated { path, uid });
         let has_hook = self.vtable().has_passivate;
         self.lifecycle().passivate(has_hook);
-    }
-
-    /// Warns, once for each type, if passivation ends a timer that has not fired. A repeating timer
-    /// is left out, since it is expected to end with the actor.
-    pub(super) fn report_canceled_timer(&mut self, reason: StopReason) {
-        let work = self.work_if_any();
-        let Some(key) = work.and_then(|work| work.timers.any_one_shot()) else {
-            return;
-        };
-        let base = self.base();
-        let kind = (base.vtable().name)().text;
-        if reason == StopReason::Passivated
-            && base.services().is_first_warning("canceled timer", kind)
-        {
-            // Termination must complete even if the subscriber panics.
-            contain(|| log::canceled_timer(&base.log_path(), &key));
-        }
     }
 
     /// Ensures that a check runs no later than `at`.

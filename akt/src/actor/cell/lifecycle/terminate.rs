@@ -46,9 +46,7 @@ impl Turn<'_> {
     pub(in crate::actor::cell) fn terminate(&mut self) {
         self.attach();
         let reason = self.lifecycle().stop_reason();
-        // Before the handoff, which can start the grain's next activation and clear its mark.
-        self.report_canceled_timer(reason);
-        // Also before the handoff, because the next activation needs the names of the schedules.
+        // Before the handoff, because the next activation needs the names of the schedules.
         self.end_setup();
         let mut handoff = self
             .extras_if_any()

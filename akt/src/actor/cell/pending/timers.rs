@@ -225,12 +225,10 @@ impl Timers {
         entry.is_some_and(|(key, _)| key.is_stream())
     }
 
-    /// Returns the key of a timer that does not repeat.
-    pub(in crate::actor::cell) fn any_one_shot(&self) -> Option<Cow<'static, str>> {
-        self.by_number.values().find_map(|(key, timer)| match key {
-            Key::Timer(key) if timer.trigger.is_once() => Some(key.clone()),
-            _ => None,
-        })
+    /// Returns `true` if a timer that does not repeat has yet to be handled.
+    pub(in crate::actor::cell) fn has_one_shot(&self) -> bool {
+        let mut timers = self.by_number.values();
+        timers.any(|(key, timer)| matches!(key, Key::Timer(_)) && timer.trigger.is_once())
     }
 
     /// Returns the timers with their keys, and whether a start hook has set them. It leaves out streams.
