@@ -43,7 +43,7 @@ impl DeadLetter {
     /// Records the actor running on this thread as the sender.
     #[must_use]
     pub(crate) fn sent_here(mut self) -> Self {
-        self.sender = current::sender().map(|sender| sender.path);
+        self.sender = current::sender().map(|sender| sender.path());
         self
     }
 }

@@ -54,9 +54,16 @@ pub(super) struct StateDigest([u64; 2]);
 
 impl StateDigest {
     pub(super) fn of(encoded: &[u8]) -> Self {
+        let parts = encoded.split_first();
+        parts.map_or_else(Self::default, |(version, payload)| {
+            Self::of_payload(*version, payload)
+        })
+    }
+
+    pub(super) fn of_payload(version: u8, payload: &[u8]) -> Self {
         // With a known seed, a user could construct a change that is not written.
         static SEED: LazyLock<u64> = LazyLock::new(|| RandomState::new().hash_one(()));
-        let hash = xxhash_rust::xxh3::xxh3_128_with_seed(encoded, *SEED);
+        let hash = xxhash_rust::xxh3::xxh3_128_with_seed(payload, *SEED ^ u64::from(version));
         #[allow(clippy::cast_possible_truncation, reason = "it takes both halves")]
         Self([hash as u64, (hash >> 64) as u64])
     }

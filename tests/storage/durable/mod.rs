@@ -94,6 +94,7 @@ mod transaction_chains;
 mod transaction_keys;
 mod transactions;
 mod type_changes;
+mod unchanged_steps;
 mod unknown_fields;
 mod unknown_in_codecs;
 mod unreadable;

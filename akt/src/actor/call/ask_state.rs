@@ -401,14 +401,14 @@ enum Sending {
 
 type Delivery = Pin<Box<dyn Future<Output = Result<Option<Callee>, AskFault>> + Send>>;
 
-fn deliver_after(step: Option<Ticket>, send: DeferredSend) -> Delivery {
+fn deliver_after(step: Option<Ticket>, mut send: DeferredSend) -> Delivery {
     let barrier = step.map(Ticket::barrier);
     keep_caller(Box::pin(async move {
         Ticket::check_wait()?;
         if let Some(barrier) = barrier {
             barrier.await?;
         }
-        Ok(ungated(send.sending).await?)
+        Ok(ungated(send.0.send()).await?)
     }))
 }
 

@@ -482,7 +482,7 @@ impl MessageContext {
         self.run(run)
     }
 
-    fn run<R>(mut self, run: impl FnOnce() -> R) -> R {
+    pub(in crate::actor) fn run<R>(mut self, run: impl FnOnce() -> R) -> R {
         // A scope that only sets a deadline or a trace must not drop the caller.
         if self.origin.is_none() {
             self.origin = named_origin();

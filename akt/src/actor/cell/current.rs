@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 
 use crate::actor::path::ActorPath;
+use crate::actor::refs::any::AnyRef;
 
 pub(crate) use super::raw::current::{
     Poller, actor, answering, ask_log, is_abandoned, is_grain, is_inside, outside, poller, uid,
@@ -40,15 +41,21 @@ pub(crate) fn is_unwritten() -> bool {
 
 /// An actor as the sender of a message.
 #[derive(Debug, Clone)]
-pub(crate) struct Sender {
-    uid: u64,
-    pub(crate) path: ActorPath,
-}
+pub(crate) struct Sender(AnyRef);
 
 /// Attributes messages sent on this thread to an actor until dropped.
 pub(crate) struct Acting(Option<Sender>);
 
 impl Sender {
+    pub(crate) fn path(&self) -> ActorPath {
+        self.0.path()
+    }
+
+    /// Like [`act`](Self::act), but does nothing if messages are already attributed to the actor.
+    pub(crate) fn act_unless_running(&self) -> Option<Acting> {
+        (sender_uid() != self.0.uid()).then(|| self.clone().act())
+    }
+
     pub(crate) fn act(self) -> Acting {
         Acting(
             SENDER
@@ -74,15 +81,12 @@ fn written<R>(look: impl FnOnce(&Sender) -> R) -> Option<R> {
 
 /// Returns the actor to which messages sent on this thread are attributed.
 pub(crate) fn sender() -> Option<Sender> {
-    written(Clone::clone).or_else(|| {
-        let (uid, path) = actor().map(|actor| (actor.uid(), actor.path()))?;
-        Some(Sender { uid, path })
-    })
+    written(Clone::clone).or_else(|| actor().map(Sender))
 }
 
 /// Returns the incarnation of [`sender`], or 0 if there is none.
 pub(crate) fn sender_uid() -> u64 {
-    written(|sender| sender.uid).unwrap_or_else(uid)
+    written(|sender| sender.0.uid()).unwrap_or_else(uid)
 }
 
 /// 64 random bits of the system whose actor runs on this thread.

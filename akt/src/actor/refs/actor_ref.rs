@@ -145,6 +145,11 @@ impl<P: Protocol> ActorRef<P> {
         }
     }
 
+    /// Returns `true` if the reference leads straight to a mailbox that has a limit or an order of its own.
+    pub(crate) fn has_local_bound(&self) -> bool {
+        matches!(&self.target, Target::Local(cell) if cell.base().bound.is_some())
+    }
+
     /// Delivers with a context, to a non-default mailbox, or from a fenced or durable actor.
     #[inline(never)]
     fn deliver_slowly(&self, message: P) -> Result<(), Unsent<P>> {

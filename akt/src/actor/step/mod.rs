@@ -8,6 +8,7 @@
 
 pub(super) mod error_watch;
 mod gate;
+pub(crate) mod held_send;
 pub(crate) mod methods;
 pub(crate) mod output;
 #[cfg(feature = "persistence")]

@@ -1,31 +1,25 @@
 //! Replies and messages that wait for a durable step to commit.
 
 use std::any::TypeId;
-use std::cell::RefCell;
 use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
-use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
-
 use super::error_watch::watch;
+use super::held_send::HeldSend;
 use super::ticket::{Ticket, uncertain};
+#[cfg(feature = "cluster")]
 use crate::actor::ActorPath;
-use crate::actor::call::deferred_send::{DeferredSend, refuse};
-use crate::actor::call::message_context::MessageContext;
-use crate::actor::call::origin::Origin;
+#[cfg(feature = "cluster")]
 use crate::actor::cell::current;
 use crate::actor::cell::services::Owner;
-use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{AskError, AskFault, SendFault, Unsent};
 use crate::actor::macro_support::clone_probe::SplitProbe;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::reply::{Handover, Reply, ReplyPort};
 use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::actor::traits::Protocol;
-use crate::base::limits::{DURABLE_OUTPUTS_MAX, DURABLE_SEND_TIMEOUT};
-use crate::base::time;
+use crate::base::limits::DURABLE_OUTPUTS_MAX;
 
 /// `Ok` if a step was committed, and otherwise the error for its callers.
 pub(crate) type Verdict = Result<(), AskFault>;
@@ -36,68 +30,8 @@ pub(crate) enum Output {
     Run(Release),
     /// Like `Run`, but it may get an error before its step has an outcome.
     Reply(Release),
-    /// Sends a message when polled. It is dropped if the step does not commit.
-    Send(BoxFuture<'static, Result<(), DeadLetter>>),
-}
-
-tokio::task_local! {
-    /// The recipients for which the last message has waited in vain.
-    static STUCK: RefCell<Vec<ActorPath>>;
-}
-
-/// Runs a task that releases outputs. A recipient that takes no messages delays it once, and not for each of them.
-#[cfg(feature = "persistence")]
-pub(crate) fn releasing_outputs<F: Future>(task: F) -> impl Future<Output = F::Output> {
-    STUCK.scope(RefCell::default(), task)
-}
-
-fn take_stuck(path: &dyn Fn() -> ActorPath) -> bool {
-    let take = |stuck: &RefCell<Vec<ActorPath>>| {
-        let mut stuck = stuck.borrow_mut();
-        stuck.extract_if(.., |it| *it == path()).count() > 0
-    };
-    STUCK.try_with(take).unwrap_or(false)
-}
-
-impl DeferredSend {
-    fn hold(mut self, ticket: Ticket, method: &'static str) {
-        let context = MessageContext::current();
-        let sender = current::sender();
-        let origin = Origin::current();
-        let mut send: BoxFuture<'static, _> = Box::pin(async move {
-            let act = || sender.clone().map(current::Sender::act);
-            let sending = std::future::poll_fn(|cx| {
-                let _acting = act();
-                let _origin = origin.clone().enter();
-                self.sending.poll_unpin(cx)
-            });
-            // The sender has been told that the message is accepted, so even a tell waits for capacity.
-            let was_stuck = take_stuck(&*self.path);
-            let sent = if was_stuck {
-                tokio::task::unconstrained(sending).now_or_never()
-            } else {
-                time::within(DURABLE_SEND_TIMEOUT, sending).await
-            };
-            if sent.is_none() {
-                let _ = STUCK.try_with(|stuck| stuck.borrow_mut().push((self.path)()));
-            }
-            let reason = match sent {
-                Some(Ok(_)) => return Ok(()),
-                Some(Err(SendFault::Stopped)) => DeadLetterReason::Stopped,
-                Some(Err(SendFault::MailboxFull)) | None => DeadLetterReason::MailboxFull,
-                Some(Err(_)) => DeadLetterReason::Undeliverable,
-            };
-            refuse(&SendFault::MailboxFull, Box::new(self.sending));
-            let _acting = act();
-            Err(DeadLetter::new((self.path)(), 0, method, reason).sent_here())
-        });
-        if let Some(context) = context {
-            send = Box::pin(context.around(send));
-        }
-        #[cfg(feature = "cluster")]
-        let send = crate::actor::grant::inherit(send);
-        ticket.hold(Output::Send(send));
-    }
+    /// It is dropped if the step does not commit.
+    Send(Box<HeldSend>),
 }
 
 impl Ticket {
@@ -124,7 +58,7 @@ impl Ticket {
         if let Some(uid) = deleted_grain_at(&|| target.path()) {
             self.gate.note(super::Fact::Told(uid));
         }
-        send.hold(self, method);
+        self.hold(Output::Send(HeldSend::new(send, method)));
         Ok(())
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Entity;
+use super::lock::Lock;
 use crate::actor::admission::overload::Overload;
 use crate::actor::admission::{Lane, Permit, Remaining, Request, Waiter};
 use crate::actor::call::time_budget::TimeBudget;
@@ -73,8 +74,28 @@ impl Turn {
 }
 
 pub(super) fn decide_turn(entity: &Entity, budget: Option<TimeBudget>, was_idle: bool) -> Decision {
-    let mut core = entity.core();
-    let turn = &mut core.waits().turn;
+    let mut idle = match entity.lock() {
+        Lock::Idle(idle) => idle,
+        Lock::Expanded(mut core) => {
+            return decide(entity, &mut core.waits().turn, budget, was_idle);
+        }
+    };
+    let mut turn = Turn::default();
+    let decision = decide(entity, &mut turn, budget, was_idle);
+    if turn.is_idle() {
+        idle.set_budget(turn.budget);
+    } else {
+        Lock::Idle(idle).expand().waits().turn = turn;
+    }
+    decision
+}
+
+fn decide(
+    entity: &Entity,
+    turn: &mut Turn,
+    budget: Option<TimeBudget>,
+    was_idle: bool,
+) -> Decision {
     turn.release();
     let mut is_refused = matches!(turn.progress, Progress::Refused);
     if is_refused {

@@ -24,6 +24,9 @@ pub(crate) struct Env {
     pub(super) journal: Arc<Journal>,
     pub(super) options: &'static DurableOptions,
     pub(super) methods: &'static MethodTable,
+    /// A handler that changes nothing needs no write. Only a write tells an actor that is not a grain that it is
+    /// superseded, and only a write postpones a grain's expiry.
+    pub(super) may_skip_write: bool,
 }
 
 impl Env {
@@ -55,6 +58,7 @@ impl Env {
         let journal = Journal::of(&system);
         Ok(Self {
             id: EntityId::new(journal.share_kind(actor.type_name()), key),
+            may_skip_write: actor.base().owner().is_some_and(|owner| !owner.expires()),
             actor,
             journal,
             system,
@@ -87,13 +91,6 @@ impl Env {
             return true;
         }
         false
-    }
-
-    /// Returns `true` if a handler that changes nothing needs no write. Only a write tells an actor that is not a
-    /// grain that it is superseded, and only a write postpones a grain's expiry.
-    pub(super) fn may_skip_write(&self) -> bool {
-        let owner = self.actor.base().owner();
-        owner.is_some_and(|owner| !owner.expires())
     }
 
     /// Counts the occasions on which the store may have stopped matching the state.

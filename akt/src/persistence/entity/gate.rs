@@ -13,13 +13,14 @@ use super::calls::stored::{park_if_unanswered, refuse_stash, stash_stored};
 use super::driver::in_system;
 use super::driver::load::recover;
 use super::driver::lookup::start_lookup;
+use super::lock::Lock;
 use super::proto::Encoded;
 use super::transaction::Part;
-use super::{Entity, calls};
+use super::{Entity, calls, unchanged};
 use crate::actor::call::request_attempt::AttemptNote;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::meter::Measure;
-use crate::actor::step::output::{HeldReply, OpenReply, Output};
+use crate::actor::step::output::{ClaimOutcome, HeldReply, OpenReply, Output};
 use crate::actor::step::{
     Access, AttemptVerdict, Decision, Fact, Gate, OutputGate, Recovered, Status, StepInfo,
     StepNumber, Undoable, Undone, Until, Visit,
@@ -55,10 +56,10 @@ impl Gate for Entity {
     fn poll_ready(&self) -> Status {
         let contests = self.contests();
         self.polled_contests.store(contests, Ordering::Relaxed);
-        if self.state.lock().is_ready(contests) {
-            return Status::Ready;
-        }
-        let mut core = self.core();
+        let mut core = match self.lock() {
+            Lock::Idle(idle) if idle.core.is_ready(contests) => return Status::Ready,
+            lock => lock.expand(),
+        };
         core.waits().turn.release();
         match core.poll_ready(contests) {
             Status::Ready if core.waits().turn.is_queued() => Status::Queued,
@@ -146,7 +147,10 @@ impl Gate for Entity {
     ) -> Option<Undoable> {
         let may_write = self.options.has_events || access != Access::Read;
         let may_claim = is_handler && may_write && self.options.has_unique_index();
-        let beginning = self.core().begin_step(access, may_claim);
+        let beginning = match self.lock() {
+            Lock::Idle(idle) if !may_claim && access != Access::Start => idle.core.beginning(),
+            lock => lock.expand().begin_step(access, may_claim),
+        };
         // The store decides a transaction by its writes, and a step without a handler exists only to save the state.
         let is_transaction = matches!(beginning.undoable, Some(Undoable::Transaction(_)));
         if access == Access::Write && (is_transaction || !is_handler) {
@@ -154,7 +158,10 @@ impl Gate for Entity {
         }
         let baseline = self.codec().baseline(fields, access, &beginning);
         if !baseline.is_empty() {
-            self.core().set_baseline(baseline);
+            match self.lock() {
+                Lock::Idle(mut idle) => idle.set_baseline(baseline),
+                Lock::Expanded(mut core) => core.set_baseline(baseline),
+            }
         }
         beginning.undoable
     }
@@ -169,10 +176,13 @@ impl Gate for Entity {
     }
 
     fn commit(&self, fields: &mut dyn StoredState, access: Access) -> Result<(), StoreError> {
-        let mut core = self.core();
-        park_if_unanswered(self, &mut core);
-        let draft = core.close_step(access, self.options);
-        drop(core);
+        let (draft, was_idle) = match self.lock() {
+            Lock::Idle(mut idle) => (Ok(Some(idle.close_step(access))), true),
+            Lock::Expanded(mut core) => {
+                park_if_unanswered(self, &mut core);
+                (core.close_step(access, self.options), false)
+            }
+        };
 
         let encoded = draft.and_then(|draft| match draft {
             Some(draft) => self.codec().encode(fields, draft),
@@ -185,6 +195,11 @@ impl Gate for Entity {
             }
         });
         let encoded = encoded.map_err(|error| self.named(&error))?;
+        let is_unchanged = was_idle && encoded.is_empty() && self.lost_lease().is_none();
+        if is_unchanged && unchanged::end_step(self) {
+            return Ok(());
+        }
+
         let mut core = self.core();
         core.check_start_send(&encoded)
             .map_err(|error| self.named(&error))?;
@@ -216,7 +231,10 @@ impl Gate for Entity {
 
 impl OutputGate for Entity {
     fn step(&self) -> StepInfo {
-        self.core().describe_step()
+        match self.lock() {
+            Lock::Idle(idle) => idle.core.describe_step(),
+            Lock::Expanded(core) => core.describe_step(),
+        }
     }
 
     fn note(&self, fact: Fact) {
@@ -227,8 +245,11 @@ impl OutputGate for Entity {
                 self.core().allow_discard();
             }
             Fact::HandlerError => self.core().note_handler_error(),
+            Fact::Told(actor) => match self.lock() {
+                Lock::Idle(mut idle) if idle.has_capacity() => idle.note_told(actor),
+                lock => lock.expand().note_told(actor),
+            },
             Fact::HandlerFailure => self.core().release_note(),
-            Fact::Told(actor) => self.core().note_told(actor),
             Fact::DeferredStoredCall => self.core().note_deferred(),
             Fact::LeftQueue => self.core().waits().turn.abandon(),
             Fact::RefusedLastCall => self.core().waits().turn.end(),
@@ -247,13 +268,11 @@ impl OutputGate for Entity {
     }
 
     fn open_reply(&self) -> Option<HeldReply> {
-        let mut core = self.core();
-        if core.has_opened_call() {
-            return None;
-        }
-        let claim = core.claim_outcome(self.options);
-        drop(core);
-
+        let claim = match self.lock() {
+            Lock::Idle(_) if !self.options.has_unique_index() => ClaimOutcome::default(),
+            Lock::Expanded(core) if core.has_opened_call() => return None,
+            lock => lock.expand().claim_outcome(self.options),
+        };
         let open = self.actor.base().owner().map(OpenReply::new);
         Some(HeldReply { claim, open })
     }
@@ -271,10 +290,20 @@ impl OutputGate for Entity {
     }
 
     fn hold(&self, step: StepNumber, undone: &UndoFlag, output: Output) {
-        self.core().hold(step, undone, output);
+        match self.lock() {
+            Lock::Idle(mut idle)
+                if step == idle.core.current() && !undone.is_settable() && idle.has_capacity() =>
+            {
+                idle.hold(output);
+            }
+            lock => lock.expand().hold(step, undone, output),
+        }
     }
 
     fn is_released(&self, step: StepNumber) -> bool {
-        self.core().is_released(step)
+        match self.lock() {
+            Lock::Idle(idle) => step <= idle.core.last_committed(),
+            Lock::Expanded(core) => core.is_released(step),
+        }
     }
 }

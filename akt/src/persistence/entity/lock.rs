@@ -1,6 +1,6 @@
 //! The lock around an entity's state machine.
 //!
-//! The state is expanded when it is locked, and [compacted](IdleCore) when the driver ends. The
+//! The state is expanded when it is [`Locked`], and [compacted](IdleCore) when the driver ends. The
 //! [`Effects`](super::proto::Effects) of an input are carried out when the lock is released, so no caller can forget one.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -14,11 +14,12 @@ use tokio::sync::oneshot;
 use super::admission::Turn;
 use super::driver::shared_commit::Offers;
 use super::proto::{Core, IdleCore};
+use super::unchanged::IdleEntity;
 use super::{Entity, driver};
 use crate::actor::step::{Recovered, StepNumber};
 
 pub(super) enum Form {
-    Idle(IdleCore),
+    Idle(IdleEntity),
     Expanded(Box<Expanded>),
 }
 
@@ -53,15 +54,62 @@ impl Form {
     }
 
     #[inline(never)]
-    fn expanded(idle: &mut IdleCore) -> Self {
+    fn expanded(idle: &mut IdleEntity) -> Self {
         let mut expanded = Box::<Expanded>::default();
-        idle.expand(&mut expanded.core);
+        idle.expand(&mut expanded.core, &mut expanded.waits);
         Self::Expanded(expanded)
     }
+}
 
-    /// Returns `true` if the state is compact, and was current at `contests`.
-    pub(super) fn is_ready(&self, contests: u32) -> bool {
-        matches!(self, Self::Idle(idle) if idle.is_ready(contests))
+/// The state in the form that it had.
+pub(super) enum Lock<'a> {
+    Idle(LockedIdle<'a>),
+    Expanded(Locked<'a>),
+}
+
+impl<'a> Lock<'a> {
+    #[inline]
+    pub(super) fn new(entity: &'a Entity) -> Self {
+        let form = entity.state.lock();
+        match *form {
+            Form::Idle(_) => Self::Idle(LockedIdle { entity, form }),
+            Form::Expanded(_) => Self::Expanded(Locked::new(entity, form)),
+        }
+    }
+
+    #[inline]
+    pub(super) fn expand(self) -> Locked<'a> {
+        match self {
+            Self::Idle(idle) => Locked::new(idle.entity, idle.form),
+            Self::Expanded(core) => core,
+        }
+    }
+}
+
+pub(super) struct LockedIdle<'a> {
+    entity: &'a Entity,
+    form: MutexGuard<'a, Form>,
+}
+
+impl Deref for LockedIdle<'_> {
+    type Target = IdleEntity;
+
+    #[inline]
+    fn deref(&self) -> &IdleEntity {
+        match &*self.form {
+            Form::Idle(idle) => idle,
+            Form::Expanded(_) => unreachable!("invariant: expanding consumes this guard"),
+        }
+    }
+}
+
+impl DerefMut for LockedIdle<'_> {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut IdleEntity {
+        match &mut *self.form {
+            Form::Idle(idle) => idle,
+            Form::Expanded(_) => unreachable!("invariant: expanding consumes this guard"),
+        }
     }
 }
 
@@ -73,8 +121,7 @@ pub(super) struct Locked<'a> {
 
 impl<'a> Locked<'a> {
     #[inline]
-    pub(super) fn new(entity: &'a Entity) -> Self {
-        let mut form = entity.state.lock();
+    pub(super) fn new(entity: &'a Entity, mut form: MutexGuard<'a, Form>) -> Self {
         if let Form::Idle(idle) = &mut *form {
             *form = Form::expanded(idle);
         }
@@ -133,7 +180,7 @@ impl<'a> Locked<'a> {
                 && waits.deferred.is_empty()
                 && let Some(idle) = IdleCore::of(core)
             {
-                *form = Form::Idle(idle);
+                *form = Form::Idle(IdleEntity::new(idle));
             }
         }
         drop(form);

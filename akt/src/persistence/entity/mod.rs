@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`proto`] | Decides, as a state machine without I/O |
 //! | [`lock`] | Guards that state machine, and carries out its effects |
+//! | [`unchanged`] | Spares an idle entity that state machine, in a step that changes nothing |
 //! | [`fields`] | Encodes, restores and indexes the stored fields. It runs user code, and cannot see the state machine |
 //! | [`driver`], [`transaction`] | Call the store, and report the results |
 //! | [`gate`], [`calls`], [`handler`] | Pass on the inputs of the cell, of serialized calls and of handlers |
@@ -48,6 +49,7 @@ mod residence;
 #[cfg(feature = "saga")]
 mod saga_host;
 pub(crate) mod transaction;
+mod unchanged;
 
 use std::any::Any;
 use std::ops::Deref;
@@ -64,7 +66,7 @@ use self::env::Env;
 use self::fields::FieldCodec;
 #[cfg(feature = "cluster")]
 pub(crate) use self::handler::NewReminder;
-use self::lock::{Form, Locked};
+use self::lock::{Form, Lock, Locked};
 use crate::actor::step::methods::MethodTable;
 use crate::actor::step::{Gate, StepNumber};
 use crate::actor::undo::UndoFlag;
@@ -121,7 +123,13 @@ impl Entity {
 
     /// Locks the state machine. Its effects follow when the guard is dropped.
     fn core(&self) -> Locked<'_> {
-        Locked::new(self)
+        Locked::new(self, self.state.lock())
+    }
+
+    /// Like [`core`](Self::core), but leaves an idle entity compact.
+    #[inline]
+    fn lock(&self) -> Lock<'_> {
+        Lock::new(self)
     }
 
     fn codec(&self) -> FieldCodec<'_> {

@@ -19,7 +19,7 @@ use crate::wire::{
     NamedWriter, Purpose, UnknownFields, Wire, equal_but_for_marks,
 };
 
-const VERSION: u8 = 1;
+pub(in crate::persistence) const VERSION: u8 = 1;
 
 /// The version byte of a state with a collection in use. The payload is the same, and the byte tells a
 /// load to look for headers that the running code would drop.
@@ -123,10 +123,20 @@ fn write(
     purpose: Purpose,
     write: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
 ) -> Result<Bytes, StoreError> {
+    write_payload(what, limit, purpose, write).map(|payload| from_payload(payload.as_slice()))
+}
+
+#[inline]
+fn write_payload(
+    what: &str,
+    limit: usize,
+    purpose: Purpose,
+    write: &mut dyn FnMut(&mut AlignedBuffer) -> Result<(), EncodeError>,
+) -> Result<AlignedBuffer, StoreError> {
     let mut buffer = AlignedBuffer::with_limit(limit).with_purpose(purpose);
     buffer.reserve_exact(SMALL_VALUE_BYTES);
     match write(&mut buffer) {
-        Ok(()) => Ok(from_payload(buffer.as_slice())),
+        Ok(()) => Ok(buffer),
         Err(EncodeError::TooLarge { bytes, .. }) => Err(StoreError::too_large(format!(
             "{what} too large ({bytes} bytes, limit {limit})"
         ))),
@@ -277,7 +287,14 @@ pub(in crate::persistence) fn encode_changed_state(
 pub(in crate::persistence) fn encode_sorted_state(
     state: &dyn StoredState,
 ) -> Result<Bytes, StoreError> {
-    write("state", DURABLE_STATE_BYTES, Purpose::Storage, &mut |out| {
+    sorted_payload(state).map(|payload| from_payload(payload.as_slice()))
+}
+
+/// Like [`encode_sorted_state`], but without the version byte, and so without a copy.
+pub(in crate::persistence) fn sorted_payload(
+    state: &dyn StoredState,
+) -> Result<AlignedBuffer, StoreError> {
+    write_payload("state", DURABLE_STATE_BYTES, Purpose::Storage, &mut |out| {
         out.sorts_maps = true;
         save_state(state, out, None)
     })

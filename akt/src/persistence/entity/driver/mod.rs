@@ -30,10 +30,11 @@ use crate::actor::call::message_context::Scope;
 use crate::actor::meter::Measure;
 use crate::actor::reply::refused;
 use crate::actor::step::StepNumber;
-use crate::actor::step::output::{Output, releasing_outputs};
+use crate::actor::step::held_send::releasing_outputs;
+use crate::actor::step::output::Output;
 use crate::actor::step::ticket::Gated;
-use crate::actor::{InboundCall, StoreError, StoreErrorKind};
-use crate::base::panic::contain;
+use crate::actor::{DeadLetter, InboundCall, StoreError, StoreErrorKind};
+use crate::base::panic::{catch, contain, discard};
 use crate::base::text::Sanitized;
 use crate::base::time;
 use crate::dispatch::task;
@@ -50,8 +51,8 @@ pub(super) fn spawn(entity: &Entity) {
 
 pub(super) fn start_here(entity: &Entity) {
     let _outside_the_step = (Gated::enter(None), Scope::enter(None));
-    // A step that writes nothing usually has at most a reply, and so needs no future.
-    let Some(job) = entity.system.enter(|| release_replies(entity)) else {
+    // A step that writes nothing usually has outputs that need not wait, and so needs no future.
+    let Some(job) = entity.system.enter(|| release_ready(entity)) else {
         return;
     };
     let driver = run(entity.to_arc(), Some(job));
@@ -62,15 +63,14 @@ pub(super) fn start_here(entity: &Entity) {
 }
 
 /// Does the jobs that never wait, and returns the first other one.
-fn release_replies(entity: &Entity) -> Option<Job> {
+fn release_ready(entity: &Entity) -> Option<Job> {
     loop {
         let job = entity.core().poll(&entity.id);
-        match job {
-            Some(Job::Release(Decided {
-                output: Output::Run(send) | Output::Reply(send),
-                verdict,
-            })) => drop(contain(|| send(verdict))),
-            job => return job,
+        let Some(Job::Release(decided)) = job else {
+            return job;
+        };
+        if let Some(waiting) = release_now(entity, decided) {
+            return Some(Job::Release(waiting));
         }
     }
 }
@@ -221,15 +221,40 @@ async fn read_due(entity: &Entity) -> Vec<InboundCall> {
         .collect()
 }
 
-async fn release(entity: &Entity, decided: Decided) {
+/// Releases an output, or returns it if it may have to wait for its recipient.
+pub(super) fn release_now(entity: &Entity, decided: Decided) -> Option<Decided> {
     match (decided.output, decided.verdict) {
         (Output::Run(run) | Output::Reply(run), verdict) => drop(contain(|| run(verdict))),
         (Output::Send(send), Err(fault)) => drop(refused(fault, || drop(send))),
-        (Output::Send(send), Ok(())) => {
-            if let Ok(Err(letter)) = AssertUnwindSafe(send).catch_unwind().await {
-                entity.system.dropped().add(1, &|| letter.path.to_string());
-                entity.system.note_dead_letter(letter);
+        (Output::Send(mut send), verdict) => match catch(|| send.try_send()) {
+            Ok(Some(Ok(()))) => {}
+            Ok(Some(Err(letter))) => note_unsent(entity, letter),
+            Ok(None) => {
+                let output = Output::Send(send);
+                return Some(Decided { output, verdict });
+            }
+            Err(payload) => discard(payload),
+        },
+    }
+    None
+}
+
+async fn release(entity: &Entity, decided: Decided) {
+    match decided {
+        // Even if it need not wait, this is how a recipient stops counting as stuck.
+        Decided {
+            output: Output::Send(send),
+            verdict: Ok(()),
+        } => {
+            if let Ok(Err(letter)) = AssertUnwindSafe(send.send()).catch_unwind().await {
+                note_unsent(entity, letter);
             }
         }
+        decided => drop(release_now(entity, decided)),
     }
+}
+
+fn note_unsent(entity: &Entity, letter: DeadLetter) {
+    entity.system.dropped().add(1, &|| letter.path.to_string());
+    entity.system.note_dead_letter(letter);
 }

@@ -2,8 +2,6 @@
 //!
 //! The values are computed before and after the step, so an idle entity keeps none of them.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 
 use super::FieldCodec;
@@ -14,7 +12,7 @@ use crate::persistence::records::format::{self, rejected};
 use crate::persistence::store::{Activation, IndexChange, IndexId, Store};
 
 /// By the name of the index. One whose value is unknown is missing.
-pub(crate) type IndexedValues = BTreeMap<&'static str, Option<Bytes>>;
+pub(crate) type IndexedValues = Vec<(&'static str, Option<Bytes>)>;
 
 impl FieldCodec<'_> {
     /// Returns `true` if the kind declares indexes, and the fields that were just loaded do not encode as
@@ -126,9 +124,9 @@ impl FieldCodec<'_> {
         for index in self.env.options.indexes() {
             if !self.snapshots().has_state(last_event.get()) {
                 // The initial state has no entries, so the first write adds even unchanged values.
-                values.insert(index.name, None);
+                values.push((index.name, None));
             } else if let Ok(value) = index.compute(fields) {
-                values.insert(index.name, value);
+                values.push((index.name, value));
             }
         }
         values
@@ -151,7 +149,8 @@ impl FieldCodec<'_> {
         for index in self.env.options.indexes() {
             let value = fields.map_or(Ok(None), |fields| index.compute(fields))?;
             // This comes first, so that adding an index does not block a grain whose value is too long.
-            if before.get(index.name) == Some(&value) && !unsent.contains(&index.name) {
+            let is_unchanged = before.iter().any(|it| it.0 == index.name && it.1 == value);
+            if is_unchanged && !unsent.contains(&index.name) {
                 if outdated.contains(&index.name) {
                     // The grain already has the value, so refusing a claim would only block its writes.
                     let change = value.map_or(IndexChange::Remove, IndexChange::Set);

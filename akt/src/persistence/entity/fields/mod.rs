@@ -185,21 +185,24 @@ impl FieldCodec<'_> {
         entries: &Changes,
     ) -> Result<Option<Bytes>, StoreError> {
         // Unknown fields are matched with the elements of a set by their order.
-        let state = if before.is_some() || self.carried.lock().has_unknown() {
-            format::encode_changed_state(fields, before)?
-        } else {
-            Some(format::encode_sorted_state(fields)?)
-        };
-        let Some(state) = state else {
-            return Ok(None);
-        };
-        let digest = StateDigest::of(&state);
+        if before.is_some() || self.carried.lock().has_unknown() {
+            let state = format::encode_changed_state(fields, before)?;
+            return Ok(state.filter(|state| self.replace_stored(StateDigest::of(state), entries)));
+        }
+        let payload = format::sorted_payload(fields)?;
+        let digest = StateDigest::of_payload(format::VERSION, payload.as_slice());
+        let must_write = self.replace_stored(digest, entries);
+        Ok(must_write.then(|| format::from_payload(payload.as_slice())))
+    }
+
+    /// Notes that the store will have the state with this digest. Returns `false` if that takes no write.
+    fn replace_stored(&self, digest: StateDigest, entries: &Changes) -> bool {
         let mut carried = self.carried.lock();
-        if carried.is_stored(digest) && entries.is_empty() && self.env.may_skip_write() {
-            return Ok(None);
+        if carried.is_stored(digest) && entries.is_empty() && self.env.may_skip_write {
+            return false;
         }
         carried.set_stored(digest);
-        Ok(Some(state))
+        true
     }
 
     /// Makes the next step that can change the state write it.

@@ -5,12 +5,14 @@
 
 use std::mem::take;
 
+use smallvec::SmallVec;
+
 use super::inbox::InboxNumbers;
 use super::key_table::IdleKeys;
 use super::row::{EventCounts, Row};
 use super::steps::Steps;
-use super::{Core, Phase};
-use crate::actor::step::StepNumber;
+use super::{Baseline, Beginning, Core, Draft, Phase};
+use crate::actor::step::{Access, StepInfo, StepNumber};
 
 pub(crate) struct IdleCore {
     row: Row,
@@ -64,6 +66,56 @@ impl IdleCore {
 
     pub(crate) fn is_ready(&self, contests: u32) -> bool {
         self.contests == contests
+    }
+
+    pub(crate) fn last_committed(&self) -> StepNumber {
+        self.step
+    }
+
+    /// Returns the number of the step that is running or is about to run.
+    pub(crate) fn current(&self) -> StepNumber {
+        self.step.next()
+    }
+
+    /// Returns what [`Core::describe_step`] would.
+    pub(crate) fn describe_step(&self) -> StepInfo {
+        StepInfo {
+            number: self.current(),
+            handles_stored_call: false,
+            has_emitted_or_deleted: false,
+            can_send: true,
+            is_state_lost: false,
+            failed_read: None,
+        }
+    }
+
+    /// Returns what [`Core::begin_step`] would, for a step that is no start hook and claims no value.
+    pub(crate) fn beginning(&self) -> Beginning {
+        Beginning {
+            undoable: None,
+            needs_undo: false,
+            last_event: self.events.last,
+        }
+    }
+
+    /// Returns what [`Core::close_step`] would, for such a step.
+    pub(crate) fn draft(&self, access: Access, baseline: Baseline) -> Draft {
+        Draft {
+            number: self.current(),
+            access,
+            events: SmallVec::new(),
+            deleted_after: None,
+            bytes: 0,
+            counts: self.events,
+            baseline,
+            needs_undo: false,
+            can_be_undone: false,
+        }
+    }
+
+    /// Ends and commits a step that has changed nothing, and whose outputs are released.
+    pub(crate) fn end_step(&mut self) {
+        self.step = self.current();
     }
 
     /// Moves the fields into a new `core`.

@@ -123,6 +123,22 @@ pub(crate) struct Encoded {
     pub(crate) skipped_snapshot: Option<EventNumber>,
 }
 
+impl Encoded {
+    /// Returns `true` if the fields add nothing to the step.
+    pub(crate) fn is_empty(&self) -> bool {
+        // There is no `..`, so that a new field cannot be forgotten.
+        matches!(
+            self,
+            Self {
+                changes,
+                undo: None,
+                confirmation: None,
+                skipped_snapshot: None,
+            } if changes.is_empty()
+        )
+    }
+}
+
 /// The step of a call whose reply is being sent.
 pub(crate) struct ReplyStep {
     pub(crate) number: StepNumber,

@@ -26,7 +26,7 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::observation::Running;
 use crate::actor::cell::raw::Outcome;
 use crate::actor::cell::turn::{Next, Turn};
-use crate::actor::cell::{Activity, HookSlot, Parts, Phase, Step, log};
+use crate::actor::cell::{Activity, HookSlot, OwnedExtras, Parts, Phase, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
@@ -44,6 +44,7 @@ use crate::actor::undo::UndoFlag;
 use crate::actor::{DeadLetter, DeadLetterReason};
 use crate::base::limits::{STORE_PAGE, STORE_RETRY};
 use crate::base::time::{self, Instant};
+use crate::dispatch::prefetch;
 use crate::supervision::Failure;
 
 /// The engine's side of a durable activation.
@@ -164,6 +165,7 @@ fn with_gated_call<T>(
 }
 
 impl Turn<'_> {
+    #[inline]
     fn session(&mut self) -> Option<&mut Session> {
         self.unpark_session();
         self.extras_if_any()?.session.as_deref_mut()
@@ -180,7 +182,9 @@ impl Turn<'_> {
             && let Some(parked) = self.base().parked_gate()
         {
             *parked.lock() = Some(session.gate);
-            self.free_unused_extras();
+            if let Some(extras) = self.claim.extras().take_if(|extras| extras.is_vacant()) {
+                extras.recycle();
+            }
         }
     }
 
@@ -189,16 +193,29 @@ impl Turn<'_> {
             .is_some_and(|session| std::mem::take(&mut session.was_idle))
     }
 
+    #[inline]
     pub(super) fn unpark_session(&mut self) {
-        if self
-            .extras_if_any()
-            .is_none_or(|extras| extras.session.is_none())
-            && let Some(gate) = self
-                .base()
-                .parked_gate()
-                .and_then(|parked| parked.lock().take())
-        {
-            self.extras().session = Some(Session::new(gate, true));
+        let extras = self.extras_if_any();
+        if extras.is_none_or(|extras| extras.session.is_none()) {
+            self.restore_session();
+        }
+    }
+
+    #[inline(never)]
+    fn restore_session(&mut self) {
+        let base = self.base();
+        // An idle grain is rarely in the cache.
+        if let Some(owner) = base.owner() {
+            prefetch(&**owner);
+        }
+        let parked = base.parked_gate().and_then(|parked| parked.lock().take());
+        if let Some(gate) = parked {
+            prefetch(&*gate);
+            let extras = self
+                .claim
+                .extras()
+                .get_or_insert_with(OwnedExtras::recycled);
+            extras.session = Some(Session::new(gate, true));
         }
     }
 
