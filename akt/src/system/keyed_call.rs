@@ -49,7 +49,7 @@ pub(crate) fn with_request_key<P: WireProtocol>(
     target: &dyn crate::actor::RefTarget<P>,
 ) -> Result<P, Unsent<P>> {
     use crate::actor::call::ask_log::{Effect, Fate, LoggedAsk};
-    use crate::actor::call::request_keys::RequestScope;
+    use crate::actor::call::request_keys::{RequestScope, cannot_have_key};
     use crate::actor::refs::address::Address;
     use crate::actor::step::methods::MethodTable;
 
@@ -62,7 +62,6 @@ pub(crate) fn with_request_key<P: WireProtocol>(
         return Ok(message);
     }
     if !message.is_ask() {
-        // The grain would refuse all of a retry's tells of this handler, and could not report that to the route.
         let is_keyless =
             message.is_local_only() || (message.replies_with_stream() && !message.only_reads());
         if keys.is_some() && is_keyless && !message.is_idempotent() {
@@ -91,16 +90,4 @@ pub(crate) fn with_request_key<P: WireProtocol>(
             None => keys.for_tell(callee, &arguments),
         }
     })
-}
-
-#[cfg(feature = "remote")]
-#[cold]
-fn cannot_have_key(method: &str) -> SendFault {
-    use crate::actor::{StoreError, StoreErrorKind};
-
-    let detail = format!(
-        "`{method}` is `local` or returns a stream, so it cannot use the HTTP request's idempotency key, and a retry \
-         could lose this tell; await the call, or mark the handler `idempotent`"
-    );
-    SendFault::Store(StoreError::new(StoreErrorKind::Rejected, detail))
 }

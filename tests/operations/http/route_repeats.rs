@@ -223,6 +223,7 @@ async fn add(
         "read" => drop(basket.items().await?),
         "local" => basket.add_locally(1).await?,
         "local-tell" => basket.add_locally(1).tell()?,
+        "till-tell" => system.find::<Till>("till").unwrap().sell().tell()?,
         "till" => system.find::<Till>("till").unwrap().sell().await?,
         "schedule" => {
             let period = Duration::from_millis(1);
@@ -469,10 +470,14 @@ fn retry_of_a_call_that_cannot_have_a_key_is_refused() {
 #[test]
 fn tell_that_cannot_have_a_key_fails_at_the_sender() {
     let (server, _node) = start();
-    let post = |key| send(&server, "local-tell/a", "1", key);
-    problem(&post(Some("1")), 500, "internal");
-    assert_eq!(post(None).status, 204);
+    for path in ["local-tell/a", "till-tell/a"] {
+        problem(&send(&server, path, "1", Some("1")), 500, "internal");
+        assert_eq!(send(&server, path, "1", None).status, 204, "{path}");
+    }
     assert_eq!(items(&server, "a"), [1]);
+    let till = server.system.find::<Till>("till").unwrap();
+    let sales = server.runtime.wait(async { till.sales().await }).unwrap();
+    assert_eq!(sales, 1);
 }
 
 #[test]

@@ -99,7 +99,16 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// Messages from one sender to one actor are handled in the order they were sent.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn tell(self) -> Result<(), TellError<P>> {
+        if cfg!(feature = "http") && super::message_context::is_set() {
+            return Self::tell_in_context(self.target, self.message);
+        }
         self.target.deliver_or_note(self.message)
+    }
+
+    /// It is not inlined, so that the fast path need not spill the message.
+    #[inline(never)]
+    fn tell_in_context(target: &ActorRef<P>, message: P) -> Result<(), TellError<P>> {
+        target.deliver_or_note(target.check_route_tell(message)?)
     }
 
     /// Sends the message, waiting for capacity if necessary. Does not wait for a reply.
@@ -118,7 +127,12 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// # Cancellation
     /// If the future is dropped before it completes, nothing is sent.
     pub async fn send(self) -> Result<(), TellError<P>> {
-        match self.target.send_waiting(self.message, true).await {
+        let message = if cfg!(feature = "http") && super::message_context::is_set() {
+            self.target.check_route_tell(self.message)?
+        } else {
+            self.message
+        };
+        match self.target.send_waiting(message, true).await {
             Ok(()) => Ok(()),
             Err(unsent) => Err(self.target.dead(unsent)),
         }

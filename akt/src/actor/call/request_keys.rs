@@ -14,6 +14,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 use super::ask_log::{AskLog, Fate};
 use super::kind::CallKey;
 use super::request_attempt::RequestAttempt;
+use crate::actor::error::SendFault;
+use crate::actor::store_error::{StoreError, StoreErrorKind};
 use crate::wire::KindId;
 
 /// Precedes the number of a route's own call in its key. Stores hold these keys, so it must never change.
@@ -40,6 +42,16 @@ impl RequestScope {
             Self::Relayed(attempt) => Some(attempt),
         }
     }
+}
+
+/// Refuses a route's tell. Its recipient would refuse all such tells of a retry, and could not report that to the route.
+#[cold]
+pub(crate) fn cannot_have_key(method: &str) -> SendFault {
+    let detail = format!(
+        "`{method}` is `local`, returns a stream or is not a grain's, so it cannot use the HTTP request's idempotency \
+         key, and a retry could lose this tell; await the call, or mark the handler `idempotent`"
+    );
+    SendFault::Store(StoreError::new(StoreErrorKind::Rejected, detail))
 }
 
 /// A grain's kind and key, and a method's name. A transaction has no grain.

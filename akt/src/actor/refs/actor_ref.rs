@@ -18,6 +18,7 @@ use futures_util::future::BoxFuture;
 
 use crate::actor::call::message_context::{self, uncarry};
 use crate::actor::call::reading::{Reading, may_write};
+use crate::actor::call::request_keys::cannot_have_key;
 use crate::actor::call::timeouts::Timeouts;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::cell::message::{take, with_message};
@@ -244,6 +245,20 @@ impl<P: Protocol> ActorRef<P> {
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(crate) fn deliver_or_note(&self, message: P) -> Result<(), TellError<P>> {
         self.deliver(message).map_err(|unsent| self.dead(unsent))
+    }
+
+    /// Refuses the tell of a hand-written route whose request has a key, if it can change a durable actor that is not a grain.
+    pub(in crate::actor) fn check_route_tell(&self, message: P) -> Result<P, TellError<P>> {
+        if let Target::Local(cell) = &self.target
+            && cell.base().vtable().is_durable()
+            && cell.base().owner().is_none()
+            && !(message.is_special() || message.only_reads() || message.is_idempotent())
+            && message_context::request_keys().is_some()
+        {
+            let fault = cannot_have_key(message.method());
+            return Err(self.dead(Unsent { fault, message }));
+        }
+        Ok(message)
     }
 
     #[cold]

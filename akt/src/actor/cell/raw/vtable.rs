@@ -153,7 +153,7 @@ impl<A: Actor> VTableOf<A> {
 
 impl CellVTable {
     #[inline]
-    pub(in crate::actor::cell) fn is_durable(&self) -> bool {
+    pub(in crate::actor) fn is_durable(&self) -> bool {
         cfg!(feature = "persistence") && self.durable.is_some()
     }
 
