@@ -31,8 +31,8 @@ impl NodeBuilder {
     /// - A later cluster's grains wait 2.6 s from when it lists itself, or 1.8 s beside a node that has started alone.
     ///   The grains of both then check the store for each message. A record from a crashed cluster or a backup causes
     ///   that too, until it is removed after 30 s.
-    /// - A cluster on a database server serves reads for 60 s without the store. So a later cluster's grains wait 62 s for
-    ///   each of its nodes that is silent, unless a member now has that node's address. Such a record is removed after 72 s.
+    /// - A cluster on a database server serves reads for 60 s without the store. So a later cluster's start waits 62 s for
+    ///   each of its nodes that is silent, unless a member now has that node's address. It then removes those records.
     pub fn exclusive_store(self, enabled: bool) -> Self {
         self.system(|system| system.extension(ExclusiveStore(enabled)))
     }

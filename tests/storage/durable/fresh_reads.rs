@@ -289,6 +289,7 @@ async fn load(node: Node, is_writer: bool, now: impl Fn() -> i64, record: impl F
 const NODES: usize = 3;
 const READER: usize = 0;
 const WRITER: usize = 1;
+const JOINER: usize = NODES + 1;
 
 fn seed() -> u64 {
     std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ())
@@ -319,9 +320,9 @@ struct Run {
 }
 
 impl Run {
-    /// The machine after the cluster's is a cluster of its own, and is not started.
+    /// The machine after the cluster's is a cluster of its own, and the next can join the first. Neither is started.
     fn new() -> Self {
-        let mut sim = Simulation::new(seed(), NODES + 1, |index, node| {
+        let mut sim = Simulation::new(seed(), JOINER + 1, |index, node| {
             let node = node.grain::<Register>().grain::<Session>();
             match index {
                 NODES => node.seeds(Vec::<String>::new()).exclusive_store(false),
@@ -424,7 +425,8 @@ impl Run {
             "second cluster in an outage" => {
                 (0..NODES).for_each(|node| sim.cut_store(node));
                 sim.set_clock_rate(NODES, 1.01);
-                self.inject("second cluster");
+                sim.start(NODES);
+                self.load(NODES, true);
             }
             _ => unreachable!(),
         }
@@ -543,19 +545,33 @@ fn histories_are_linearizable_after_the_others_have_forgotten_a_node() {
 
 #[test]
 fn forgotten_node_that_alone_reaches_the_store_causes_no_stale_read() {
-    let mut run = Run::new();
-    run.load(READER, false);
-    run.load(WRITER, true);
-    run.sim.run_for(2 * SECOND);
-    run.sim.partition(&[WRITER]);
-    run.sim.cut_store(WRITER);
-    run.sim.run_for(50 * SECOND);
-    run.sim.heal();
-    run.sim.partition(&[WRITER]);
-    let others = (0..NODES).filter(|node| *node != WRITER);
-    others.for_each(|node| run.sim.cut_store(node));
-    assert!(run.successes_in(15 * SECOND)[1] > 0);
-    assert!(is_linearizable(&run.history.lock().unwrap()));
+    // Only a node that has never seen the writer uses its lease, so only that one delays the writes.
+    for (has_joiner, seconds) in [(false, 15), (true, 80)] {
+        let mut run = Run::new();
+        run.load(READER, false);
+        run.load(WRITER, true);
+        run.sim.run_for(2 * SECOND);
+        run.sim.partition(&[WRITER]);
+        run.sim.cut_store(WRITER);
+        run.sim.run_for(50 * SECOND);
+        if has_joiner {
+            run.sim.start(JOINER);
+            run.sim
+                .run_until("it has joined", |sim| sim.node(JOINER).is_some());
+            run.load(JOINER, false);
+            run.sim.run_for(5 * SECOND);
+        }
+
+        run.sim.heal();
+        run.sim.partition(&[WRITER]);
+        let others = (0..=JOINER).filter(|node| *node != WRITER);
+        others.for_each(|node| run.sim.cut_store(node));
+        assert!(run.successes_in(seconds * SECOND)[1] > 0, "{has_joiner}");
+        assert!(
+            is_linearizable(&run.history.lock().unwrap()),
+            "{has_joiner}"
+        );
+    }
 }
 
 #[test]
@@ -584,12 +600,12 @@ fn second_cluster_waits_while_one_without_its_store_serves_reads() {
         run.sim.run_for(40 * SECOND);
         if restarts {
             // The next process must still find the records of the silent cluster.
-            run.sim.shutdown(NODES);
-            run.inject("second cluster");
+            run.sim.start(NODES);
+            run.load(NODES, true);
         }
         assert!(run.successes_in(5 * SECOND)[0] >= expected * 95 / 100);
 
-        let rest = if restarts { 60 } else { 20 };
+        let rest = if restarts { 65 } else { 25 };
         assert!(run.successes_in(rest * SECOND)[1] > 0, "{restarts}");
         assert!(is_linearizable(&run.history.lock().unwrap()), "{restarts}");
     }
@@ -638,7 +654,7 @@ fn new_nodes_wait_for_a_lease_only_if_its_holder_may_be_using_it() {
     let shutdown: Event = |sim| (0..2).for_each(|node| sim.shutdown(node));
     let cases: [(&str, Event, &[usize], _); 5] = [
         ("crash, same addresses", crash, &[0, 1], 0..6),
-        ("crash, other addresses", crash, &[2, 3], 60..66),
+        ("crash, other addresses", crash, &[2, 3], 60..70),
         ("shutdown, other addresses", shutdown, &[2, 3], 0..6),
         ("the first cluster runs", |_| (), &[2, 3], 0..6),
         ("a member is replaced", |sim| sim.crash(1), &[4], 0..15),
@@ -660,6 +676,31 @@ fn new_nodes_wait_for_a_lease_only_if_its_holder_may_be_using_it() {
         new_nodes.iter().for_each(|node| sim.start(*node));
         let waited = time_to_write(&mut sim, new_nodes[0]);
         assert!(seconds.contains(&waited.as_secs()), "{case}: {waited:?}");
+    }
+}
+
+#[test]
+fn short_lived_process_waits_for_the_lease_of_a_crashed_cluster_once() {
+    const SCRIPT: usize = 2;
+    let mut sim = Simulation::new(seed(), SCRIPT + 1, |index, node| {
+        let seeds = ["10.0.0.1:7000", "10.0.0.2:7000"].into_iter();
+        let count = if index == SCRIPT { 0 } else { 2 };
+        node.grain::<Register>().seeds(seeds.take(count))
+    });
+    sim.set_step(SECOND / 100);
+    (0..SCRIPT).for_each(|node| sim.start(node));
+    time_to_write(&mut sim, 0);
+    sim.run_for(3 * SECOND);
+    (0..SCRIPT).for_each(|node| sim.crash(node));
+
+    for seconds in [60..70, 0..6] {
+        let began = sim.elapsed();
+        sim.start(SCRIPT);
+        let write = |node: Node| async move { node.grain::<Register>(0).write(2).await };
+        assert_eq!(sim.run_on(SCRIPT, write), Ok(()));
+        let waited = sim.elapsed() - began;
+        assert!(seconds.contains(&waited.as_secs()), "{waited:?}");
+        sim.shutdown(SCRIPT);
     }
 }
 

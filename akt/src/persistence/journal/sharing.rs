@@ -16,7 +16,7 @@
 //!
 //! A host's *lease* makes its read valid for longer, so that its grains still answer during an outage of the store. A
 //! node of another cluster waits for that lease (`grain::durable::hosts::lease`), but a new member of the host's own
-//! cluster does not. So the lease ends as soon as a member is lost, which a new member could join unnoticed. It also
+//! cluster rarely does. So the lease ends as soon as a member is lost, which a new member could join unnoticed. It also
 //! ends if no other host is left, because only a broken promise shows such a loss in time.
 
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
@@ -188,6 +188,10 @@ impl Sharing {
     /// Must precede the read of the list that has shown a new host, and follow any contest.
     pub(crate) fn set_promises(&self, promises: Promises) {
         self.change(|_| *self.promises.write() = promises);
+    }
+
+    pub(crate) fn has_lost_peer(&self) -> bool {
+        self.promises.read().has_lost_peer
     }
 
     /// Returns `true` if no other node can have taken over a grain that is not strict since the last contest.

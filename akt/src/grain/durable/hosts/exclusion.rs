@@ -90,7 +90,7 @@ impl StartCheck {
         (!self.has_passed.load(Ordering::Relaxed)).then_some(self.began)
     }
 
-    /// Gives this node time to list itself, and fails if it is refused.
+    /// Gives this node time to list itself and to wait for leases, and fails if it is refused.
     pub(in crate::grain) async fn finish(&self, system: &ActorSystem) -> Result<(), StoreError> {
         let Some(latest) = system.extension::<Latest>() else {
             return Ok(());
@@ -99,7 +99,7 @@ impl StartCheck {
         if self.exclusion == Exclusion::Off {
             let listed = async { latest.wait_for(Option::is_some).await.is_ok() };
             time::within(READ_INTERVAL, listed).await;
-            return Ok(());
+            return wait_for_leases(system, &mut latest).await;
         }
 
         match self.lasting_conflict(&mut latest).await {
@@ -119,7 +119,7 @@ impl StartCheck {
             }
         }
         self.has_passed.store(true, Ordering::Relaxed);
-        Ok(())
+        wait_for_leases(system, &mut latest).await
     }
 
     /// Follows the list until no rival is left, or its time has passed.
@@ -161,6 +161,40 @@ impl StartCheck {
         }
         Ok(None)
     }
+}
+
+/// Waits until no [lease](super::lease) keeps this node from loading grains. A call would fail long before that.
+async fn wait_for_leases(
+    system: &ActorSystem,
+    latest: &mut watch::Receiver<Option<Findings>>,
+) -> Result<(), StoreError> {
+    let mut findings = latest.borrow_and_update().clone();
+    let mut is_logged = false;
+    while let Some(Findings {
+        read,
+        lease_end: Some(end),
+        ..
+    }) = findings
+    {
+        if !std::mem::replace(&mut is_logged, true) {
+            let seconds = end.saturating_duration_since(read).as_secs();
+            tracing::info!(
+                seconds,
+                "waiting for the lease of an earlier cluster on this store"
+            );
+        }
+        findings = match next_findings(latest).await {
+            Ok(next) => Some(next),
+            Err(error) if system.is_shutting_down() => return Err(error),
+            // A failing store does not hold up the start. The grains still wait for the lease.
+            Err(_) => None,
+        };
+        // The round of that read has removed the silent records by now, so the next process does not wait again.
+        if read >= end {
+            break;
+        }
+    }
+    Ok(())
 }
 
 /// Waits for the monitor's next read of the list.

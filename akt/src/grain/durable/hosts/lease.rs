@@ -10,6 +10,10 @@
 //! - The host becomes a member, or a later process at its address does.
 //! - The lease has run out.
 //!
+//! A host of the node's own cluster needs the promise of each host that it has read of, so its lease usually delays
+//! nothing. But it may have joined while the node's record was missing. So the node also waits for the hosts of its
+//! cluster that are not members, if it has had to list itself again, or if it is new and no member is past that wait.
+//!
 //! A single node has no lease. Nothing proves its death to its successor, since it may have no address, or one that is
 //! valid only on its machine. Nor has a cluster on an embedded store, which has no outages that a lease would bridge.
 
@@ -21,12 +25,16 @@ use crate::persistence::store::Store;
 /// Covers a usual failover of a database.
 const LEASE_SECONDS: u32 = 60;
 
-/// Returns the lease, in seconds, that a host announces unless another cluster is listed.
-pub(super) fn seconds_for(cluster: &Cluster, own: &HostRecord, store: &dyn Store) -> u32 {
+/// Returns `true` if the clusters on `store` have leases.
+pub(super) fn applies_to(store: &dyn Store) -> bool {
     // A simulation's store stands for a database server.
-    let is_remote = store.profile().is_remote || is_simulated();
+    store.profile().is_remote || is_simulated()
+}
+
+/// Returns the lease, in seconds, that a host announces if its grains could answer under it.
+pub(super) fn seconds_for(cluster: &Cluster, own: &HostRecord, store: &dyn Store) -> u32 {
     // Without the origins, a new member would take the record for one of another cluster.
-    if is_remote && cluster.members().len() > 1 && !own.origins.is_empty() {
+    if applies_to(store) && cluster.members().len() > 1 && !own.origins.is_empty() {
         LEASE_SECONDS
     } else {
         0

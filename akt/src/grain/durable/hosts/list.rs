@@ -60,6 +60,8 @@ pub(super) struct HostRecord {
     pub(super) has_started_alone: bool,
     /// The length of its [lease](super::lease), or 0 if it has none.
     pub(super) lease_seconds: u32,
+    /// Another host may still hold a lease from before this record was listed.
+    pub(super) may_await_lease: bool,
 }
 
 /// The types with which a process hosts a kind. The field names must not change.

@@ -85,6 +85,8 @@ struct Findings {
     conflicts: Vec<Conflict>,
     /// The host with the highest standing, while this node's start may be refused.
     rival: Option<Rival>,
+    /// The end of the last lease that this node must wait for.
+    lease_end: Option<Instant>,
 }
 
 /// `None` until this node is listed.
@@ -127,6 +129,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
         promises: Ledger::of(system),
         written: time::now(),
         is_listed: false,
+        has_relisted: false,
         others: BTreeMap::new(),
         findings,
     };

@@ -29,6 +29,9 @@ const EXPIRY: Duration = Duration::from_secs(30);
 /// The time between heartbeats that only keep a record from expiring.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(10);
 
+/// After this long past its renewal, a record could expire between a read that shows it and the next heartbeat.
+const RENEWAL_GRACE: Duration = Duration::from_secs(10);
+
 /// The least time between reads. It applies while the node's start waits for them.
 const MIN_READ_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -48,6 +51,8 @@ pub(super) struct Monitor {
     pub(super) written: Instant,
     /// A read has shown this node's record since it was last missing.
     pub(super) is_listed: bool,
+    /// This node has had to list itself again, so its view of the members may be out of date.
+    pub(super) has_relisted: bool,
     /// By the names of their records.
     pub(super) others: BTreeMap<Bytes, Other>,
     pub(super) findings: watch::Sender<Option<Findings>>,
@@ -66,6 +71,8 @@ pub(super) struct Other {
     is_member: bool,
     /// The members of two merged clusters have no origin in common.
     was_member: bool,
+    /// It may know of no host on this node's side, so its lease counts even if it is in the same cluster.
+    may_be_unaware: bool,
 }
 
 impl Other {
@@ -79,6 +86,7 @@ impl Other {
             is_replaced: false,
             is_member: false,
             was_member: false,
+            may_be_unaware: false,
         }
     }
 
@@ -110,7 +118,8 @@ impl Other {
 
     /// Returns its lease, if it may use that without the consent of `own`'s cluster.
     fn foreign_lease(&self, own: &HostRecord) -> Option<Duration> {
-        if self.was_member || self.is_replaced || own.is_in_cluster_of(&self.host) {
+        let is_in_cluster = self.was_member || own.is_in_cluster_of(&self.host);
+        if self.is_replaced || (is_in_cluster && !self.may_be_unaware) {
             return None;
         }
         self.host.lease()
@@ -119,7 +128,11 @@ impl Other {
     /// A record must outlast its lease, or a node that starts later would not wait for that.
     fn expires(&self, own: &HostRecord) -> Instant {
         let lease = self.foreign_lease(own);
-        let leased = lease.map_or(Duration::ZERO, |it| with_drift(RENEWAL_INTERVAL + it));
+        let leased = match (self.lease_end, self.last_heartbeat) {
+            // A host that had read of this node would have written a heartbeat.
+            (Some(end), None) => end.saturating_duration_since(self.silent_since),
+            _ => lease.map_or(Duration::ZERO, |it| with_drift(RENEWAL_INTERVAL + it)),
+        };
         self.silent_since + EXPIRY.max(leased)
     }
 }
@@ -173,7 +186,7 @@ impl Monitor {
     }
 
     /// Updates what this node's next heartbeat says. Returns `true` if its origins have changed since it was listed.
-    fn describe_self(&mut self, store: &dyn Store) -> bool {
+    fn describe_self(&mut self) -> bool {
         // A node may learn its origins only after it has joined.
         let origins = self.cluster.origins();
         let has_new_origins = self.own.heartbeat > 0 && origins != self.own.origins;
@@ -181,12 +194,11 @@ impl Monitor {
         self.own.set_seeds(self.cluster.seed_addresses());
         self.own.starting_since = self.start.as_ref().and_then(|start| start.pending_since());
         self.own.is_stopping = self.cluster.system().is_shutting_down();
-        self.own.lease_seconds = lease::seconds_for(&self.cluster, &self.own, store);
         has_new_origins
     }
 
     async fn round(&mut self, store: &dyn Store) -> Result<(), StoreError> {
-        let has_new_origins = self.describe_self(store);
+        let has_new_origins = self.describe_self();
 
         let mut began = time::now();
         // The node's start always waits for the first round.
@@ -196,9 +208,12 @@ impl Monitor {
             self.journal.poll_slack()
         };
         let mut records = list::poll(&self.journal, slack).await?;
-        if !records.iter().any(|record| record.name == self.name) {
-            self.is_listed = false;
-            self.journal.sharing.set_unlisted();
+        let is_missing = !records.iter().any(|record| record.name == self.name);
+        let is_overdue = self
+            .next_renewal()
+            .is_some_and(|due| time::now() >= due + RENEWAL_GRACE);
+        if is_missing || is_overdue {
+            self.set_unlisted(store, is_missing);
             self.write_heartbeat(store).await?;
             // Each node reads after it writes, so of two that start together, one sees the other.
             began = time::now();
@@ -209,12 +224,17 @@ impl Monitor {
         self.observe(records);
         self.follow_leases();
         let findings = self.evaluate(began);
-        if !findings.shared.is_empty() {
-            self.own.lease_seconds = 0;
-        }
+        self.own.may_await_lease = findings.lease_end.is_some_and(|end| began < end);
+        self.own.lease_seconds = if findings.shared.is_empty() && self.can_use_lease() {
+            lease::seconds_for(&self.cluster, &self.own, store)
+        } else {
+            0
+        };
         // An earlier heartbeat means that the last write, which may give up the lease, could still be committed.
         let is_recorded = recorded.is_some_and(|it| {
-            it.heartbeat == self.own.heartbeat && it.lease_seconds == self.own.lease_seconds
+            it.heartbeat == self.own.heartbeat
+                && it.lease_seconds == self.own.lease_seconds
+                && it.may_await_lease == self.own.may_await_lease
         });
 
         let is_renewal_due = self.next_renewal().is_some_and(|due| began >= due);
@@ -232,6 +252,28 @@ impl Monitor {
             store.remove(expired).await?;
         }
         Ok(())
+    }
+
+    /// Prepares for a heartbeat that may create this node's record.
+    fn set_unlisted(&mut self, store: &dyn Store, is_missing: bool) {
+        self.has_relisted |= self.is_listed;
+        self.is_listed = false;
+        self.journal.sharing.set_unlisted();
+        self.own.lease_seconds = 0;
+        self.own.may_await_lease = self.cluster.remote().is_some() && lease::applies_to(store);
+        if is_missing {
+            for other in self.others.values_mut() {
+                other.may_be_unaware = true;
+            }
+        }
+    }
+
+    /// Returns `false` if a lease would only make other nodes wait, since grains could not answer under it.
+    fn can_use_lease(&self) -> bool {
+        let is_known = |other: &Other| other.was_member || other.is_replaced;
+        self.rival_hosts().next().is_some()
+            && self.rival_hosts().all(is_known)
+            && !self.journal.sharing.has_lost_peer()
     }
 
     /// Returns when a heartbeat must keep this node's record from expiring, if another node could remove it.
@@ -257,9 +299,13 @@ impl Monitor {
             own_pace,
             rival_pace: slowest.unwrap_or(Pace::Fast),
             own_lease_end: own_lease.map(|lease| renewed + lease),
-            rival_lease_end: self.rival_hosts().filter_map(|it| it.lease_end).max(),
+            rival_lease_end: self.rival_lease_end(),
             shared,
         });
+    }
+
+    fn rival_lease_end(&self) -> Option<Instant> {
+        self.rival_hosts().filter_map(|it| it.lease_end).max()
     }
 
     /// Notes the leases that the first read after this node's listing shows, and forgets those that have ended early.
@@ -267,7 +313,16 @@ impl Monitor {
     fn follow_leases(&mut self) {
         let now = time::now();
         let was_listed = std::mem::replace(&mut self.is_listed, true);
+        let known_kinds = self.kinds_of_established_members();
         for other in self.others.values_mut() {
+            if !was_listed && !other.was_member {
+                other.may_be_unaware = true;
+            }
+            // It needs the promise of such a member, so it cannot answer from memory apart from this node's side.
+            if !self.has_relisted && other.host.kinds.iter().any(|it| known_kinds.contains(it)) {
+                other.may_be_unaware = false;
+            }
+
             let lease = other.foreign_lease(&self.own);
             if !was_listed {
                 other.silent_since = now;
@@ -276,6 +331,15 @@ impl Monitor {
                 other.lease_end = None;
             }
         }
+    }
+
+    /// Returns the kinds of the members whose records every holder of a lease has read.
+    fn kinds_of_established_members(&self) -> BTreeSet<KindId> {
+        self.others
+            .values()
+            .filter(|other| other.is_member && !other.host.may_await_lease)
+            .flat_map(|other| other.host.kinds.iter().copied())
+            .collect()
     }
 
     async fn write_heartbeat(&mut self, store: &dyn Store) -> Result<(), StoreError> {
@@ -308,6 +372,7 @@ impl Monitor {
             }
             if other.is_member {
                 other.was_member = true;
+                other.may_be_unaware = false;
                 other.silent_since = now;
             }
             self.others.insert(other.record.name.clone(), other);
@@ -334,6 +399,7 @@ impl Monitor {
             shared: Vec::new(),
             conflicts: Vec::new(),
             rival: self.rival(now),
+            lease_end: self.rival_lease_end(),
         };
         for &kind in &self.kinds {
             let id = KindId::of(kind);
