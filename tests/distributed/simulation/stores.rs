@@ -84,10 +84,11 @@ fn crashed_cluster_restarts_at_its_own_or_at_other_addresses() {
         node.seeds(addresses(seeds))
     });
     let first_start = start(&mut sim, &[0, 1, 2]);
-    for nodes in [[0, 1, 2], [3, 4, 5], [0, 1, 2]] {
+    // At other addresses, the start waits for the leases of the crashed nodes.
+    for (nodes, seconds) in [([0, 1, 2], 5), ([3, 4, 5], 70), ([0, 1, 2], 70)] {
         (0..6).for_each(|node| sim.crash(node));
         let restart = start(&mut sim, &nodes);
-        assert!(restart < first_start + 3 * SECOND, "{restart:?}");
+        assert!(restart < first_start + seconds * SECOND, "{restart:?}");
     }
     let logged = warnings.take();
     assert!(!logged.contains(ERROR), "{logged}");
