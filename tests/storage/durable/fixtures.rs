@@ -264,6 +264,17 @@ pub async fn stored(store: &MemoryStore, key: &str) -> Vec<u64> {
         .unwrap()
 }
 
+/// Removes a killed cluster from the list of hosts on a database server, so that a node at another address need not
+/// wait for its lease.
+pub async fn end_leases(url: &str) {
+    if url.starts_with("postgres") {
+        let store = StoreSource::from(url).open().await.unwrap();
+        let list = EntityId::new("akt.hosts", Vec::new());
+        let hosts = store.scan(&list, b"h", b"i", 100).await.unwrap();
+        store.remove(hosts).await.unwrap();
+    }
+}
+
 /// Raises an entity's epoch, as the load of an activation does, but without a node that lists itself.
 pub async fn supersede(store: &MemoryStore, entity: EntityId) {
     let sync = akt::persistence::store::LogSync::Awaited;

@@ -123,6 +123,7 @@ fn keep_going(harness: &mut Harness, seconds: u64) {
 #[tokio::main]
 async fn verify(harness: &mut Harness, url: &str) {
     (0..3).for_each(|node| harness.kill(node));
+    end_leases(url).await;
     let node = builder(url)
         .grain::<Ids>()
         .grain::<List>()

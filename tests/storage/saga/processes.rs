@@ -14,6 +14,7 @@ use akt_tests::harness::Harness;
 use futures_util::StreamExt;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
+use crate::durable::fixtures::end_leases;
 use crate::saga::fixtures::*;
 
 const ACCOUNTS: u64 = 50;
@@ -127,6 +128,7 @@ async fn open_accounts(url: &str) {
 
 #[tokio::main]
 async fn verify(url: &str, count: u64) {
+    end_leases(url).await;
     let node = configure(builder(url), url).await.start().await.unwrap();
     let mut expected = vec![OPENING; ACCOUNTS as usize];
     let mut refunds = 0;
