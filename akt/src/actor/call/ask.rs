@@ -99,7 +99,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// Messages from one sender to one actor are handled in the order they were sent.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub fn tell(self) -> Result<(), TellError<P>> {
-        if cfg!(feature = "http") && super::message_context::is_set() {
+        if cfg!(feature = "http") && is_set() {
             return Self::tell_in_context(self.target, self.message);
         }
         self.target.deliver_or_note(self.message)
@@ -127,7 +127,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// # Cancellation
     /// If the future is dropped before it completes, nothing is sent.
     pub async fn send(self) -> Result<(), TellError<P>> {
-        let message = if cfg!(feature = "http") && super::message_context::is_set() {
+        let message = if cfg!(feature = "http") && is_set() {
             self.target.check_route_tell(self.message)?
         } else {
             self.message
