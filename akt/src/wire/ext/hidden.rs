@@ -52,6 +52,7 @@ pub(super) struct Site {
     pub(super) within: &'static str,
     pub(super) owner: &'static str,
     pub(super) structs: usize,
+    is_variant: bool,
     tag: Option<String>,
     written: Vec<&'static str>,
 }
@@ -78,6 +79,7 @@ impl Site {
             within,
             owner: fields.owner,
             structs: 0,
+            is_variant: !fields.variant.is_empty(),
             tag: tag_of(fields).map(str::to_owned),
             written: fields.named.iter().map(|field| field.name).collect(),
         }
@@ -159,8 +161,12 @@ impl Site {
     }
 
     /// A type that is read through another one may accept more than it contains. serde names the type that it
-    /// reads when it refuses a boolean, or a list that has only the tag.
+    /// reads when it refuses a boolean, or a list that has only the tag. It never names an externally tagged
+    /// enum, so that is taken to read itself, which at worst refuses a value.
     fn is_read_by_owner(&self, reread: Reread<'_>) -> bool {
+        if self.is_variant {
+            return true;
+        }
         let tag = Value::List(self.tag.iter().cloned().map(Value::Text).collect());
         let complaints = Complaints::during(|| {
             for input in [&Value::Truth(true), &tag] {
