@@ -178,16 +178,16 @@ fn shutdown_counts_only_the_timers_that_a_handler_has_set_and_that_cannot_move()
 fn last_host_counts_the_timers_that_a_handler_has_set() {
     let mut sim = Simulation::new(seed(), 1, |_, node| node.grain::<Hooked>());
     sim.start_all();
-    let dropped = sim.run_on(0, |node| async move {
+    sim.run_on(0, |node| async move {
         let [armed, disarmed, stopped] = [1, 2, 3].map(|key| node.grain::<Hooked>(key));
         for grain in [&armed, &disarmed, &stopped] {
             grain.arm().await.unwrap();
         }
         disarmed.disarm().await.unwrap();
         stopped.stop();
-        tokio::time::sleep(SECOND).await;
-        node.shutdown().await.dropped
     });
+    sim.run_for(SECOND);
+    let dropped = sim.run_on(0, |node| async move { node.shutdown().await.dropped });
     assert_eq!(dropped, 1);
 }
 
