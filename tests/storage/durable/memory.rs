@@ -197,12 +197,18 @@ async fn asks_are_answered_at_once_while_a_write_waits_and_tells_still_run() {
     store.inject(Fault::Down);
 
     let began = tokio::time::Instant::now();
-    assert_eq!(kind(device.alarm().await), OutcomeUnknown);
+    // A single node serves reads for about two seconds without the store, and the write's reply can take longer.
+    let read = async {
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        reader.view().await
+    };
+    let (written, read) = tokio::join!(device.alarm().into_future(), read);
+    assert_eq!(kind(written), OutcomeUnknown);
+    assert_eq!(read, Ok((1, vec![])));
     assert_eq!(kind(device.alarm().await), Unavailable);
     assert_eq!(kind(device.view().await), Unavailable);
     assert!(began.elapsed() < secs(3));
     device.reading(7).tell().unwrap();
-    assert_eq!(reader.view().await, Ok((1, vec![])));
 
     store.heal();
     pass(3).await;
