@@ -38,7 +38,7 @@ impl Relay {
         match change {
             Change::None | Change::Panic => {}
             Change::Field => self.changes += 1,
-            Change::Reminder => ctx.reminder("later").after(secs(3600), |me| me.sent()),
+            Change::Reminder => ctx.reminder("later").every(secs(3600), |me| me.sent()),
         }
         for number in self.sent..self.sent + count {
             bounded.add(number).tell().unwrap();
