@@ -1,5 +1,5 @@
 # The `bank` example and the `akt` command. See docs/deployment.md.
-FROM rust:1.95.0-bookworm AS build
+FROM rust:1.100.1-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN cargo build --locked --release -p akt -p akt-examples --features akt/cli,akt-examples/bank --bin bank --bin akt

@@ -161,13 +161,13 @@ install_tool() {
     site) install_once site from_conda mdbook=0.5.2 mdbook-mermaid=0.17.0 lychee=0.23.0 ;;
     http)
       install_once python from_pypi schemathesis==4.32.5 openapi-python-client==0.29.1
-      if ! hash npm 2>/dev/null || ! node --experimental-websocket -e WebSocket 2>/dev/null; then
-        install_once node/runtime from_conda nodejs=22
+      if ! hash npm 2>/dev/null || ! node -e WebSocket 2>/dev/null; then
+        install_once node/runtime from_conda nodejs=26
         hash -r
       fi
       # A test compares the compiler's output with a checked-in file, so the version is exact.
-      install_once node/tools from_npm typescript@5.9.3
-      install_once node/frameworks from_npm react@19.3.1 react-dom@19.3.1 svelte@5.64.0 esbuild@0.28.2
+      install_once node/tools from_npm typescript@7.1.2
+      install_once node/frameworks from_npm react@19.3.1 react-dom@19.3.1 svelte@5.66.0 esbuild@0.28.2
       ;;
     cargo-hack) command -v cargo-hack >/dev/null || install_once cargo-hack from_crates_io cargo-hack@0.6.46 ;;
     template)

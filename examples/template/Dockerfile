@@ -1,5 +1,5 @@
 # docker build --build-context akt=../akt .
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 COPY --from=akt . /src/akt
 COPY . /src/service
 # Cargo detects changes by modification time. COPY keeps those times, so a changed file can look older

@@ -29,7 +29,7 @@ const FOREIGN: [&str; 20] = [
     "Time",
     "Timestamp",
     "Value",
-    "Zoned",
+    "ZonedDateTime",
     "isize",
     "usize",
 ];
@@ -263,7 +263,7 @@ impl<'a> Search<'a> {
         let is_generic = self.is_generic(path);
         let arguments = arguments(path);
         let mut part = |index: usize| match arguments.get(index).copied().map(peeled) {
-            // `SmallVec<[T; 4]>`
+            // `TinyVec<[T; 4]>`
             Some(Type::Array(array)) if is_inline_vec(path) => self.adapter_or_own(&array.elem),
             Some(ty) => self.adapter_or_own(ty),
             None => quote!(#akt::Leaf<false>),
@@ -334,9 +334,12 @@ fn is_foreign_whole(container: &TypePath, content: &Type) -> bool {
     }
 }
 
-/// Returns `true` for a list such as `SmallVec<[T; 4]>`, whose only argument is its inline storage.
+/// Returns `true` for a list such as `TinyVec<[T; 4]>`, whose only argument is its inline storage.
 fn is_inline_vec(path: &TypePath) -> bool {
-    arguments(path).len() == 1 && is_named(path, &["ArrayVec", "SmallVec", "TinyVec"])
+    let last = path.path.segments.last().map(|segment| &segment.arguments);
+    let has_one_argument =
+        matches!(last, Some(PathArguments::AngleBracketed(list)) if list.args.len() == 1);
+    has_one_argument && is_named(path, &["ArrayVec", "SmallVec", "TinyVec"])
 }
 
 /// If the name is that of a hash map or set, returns the type arguments without the hasher.

@@ -51,7 +51,7 @@ impl Lease {
     pub(crate) fn extend(&self, until: u64) {
         let _ = self
             .until
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, |old| {
+            .try_update(Ordering::AcqRel, Ordering::Acquire, |old| {
                 (old > time::boot_micros()).then_some(until)
             });
     }

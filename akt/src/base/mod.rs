@@ -27,9 +27,8 @@ pub(crate) mod zones;
 /// Returns `true` if this thread is running a node of a simulated cluster.
 #[cfg(feature = "cluster")]
 pub(crate) fn is_simulated() -> bool {
-    #[cfg(feature = "testkit")]
-    if sim::machine().is_some() {
-        return true;
+    cfg_select! {
+        feature = "testkit" => sim::machine().is_some(),
+        _ => false,
     }
-    false
 }

@@ -4,15 +4,17 @@
 //! an actor's timer, runs the schedule.
 
 mod ambiguity;
+mod local_time;
 mod quartz;
 
 use std::fmt;
 use std::time::{Duration, SystemTime};
 
 use croner::parser::{CronParser, Seconds, Year};
+use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
 
+use self::local_time::LocalTime;
 use crate::actor::{Actor, Call, TimerSetup, TypedRef};
 use crate::base::limits::CRON_EXPRESSION_BYTES_MAX;
 use crate::system::SystemExt;
@@ -164,9 +166,9 @@ impl Cron {
     #[must_use]
     pub fn next(&self, after: SystemTime) -> Option<SystemTime> {
         let after = Timestamp::try_from(after).ok()?;
-        let after: Zoned = after.to_zoned(self.zone.clone());
+        let after = LocalTime(after.to_zoned_datetime(self.zone.clone()));
         let next = self.cron.find_next_occurrence(&after, false).ok()?;
-        Some(SystemTime::from(next.timestamp()))
+        SystemTime::try_from(next.0.timestamp()).ok()
     }
 
     /// Returns the expression.

@@ -69,14 +69,12 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
     /// }
     /// # Ok(()) }
     /// ```
-    #[must_use]
     pub fn entity_history(self, system: &ActorSystem, key: &K, after: u64) -> EventStream<K, T> {
         let cursor = self.entity(key).map(|id| Cursor::Entity(id, after));
         self.stream(system, cursor, false)
     }
 
     /// Like [`entity_history`](Self::entity_history), but then waits for new events.
-    #[must_use]
     pub fn entity_live(self, system: &ActorSystem, key: &K, after: u64) -> EventStream<K, T> {
         let cursor = self.entity(key).map(|id| Cursor::Entity(id, after));
         self.stream(system, cursor, true)
@@ -84,13 +82,11 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
 
     /// Streams the events of all entities after `offset`, in order per entity. Ends after those that
     /// existed at the first poll.
-    #[must_use]
     pub fn history(self, system: &ActorSystem, offset: Offset) -> EventStream<K, T> {
         self.stream(system, Ok(Cursor::Kind(offset.0.into())), false)
     }
 
     /// Like [`history`](Self::history), but then waits for new events.
-    #[must_use]
     pub fn live(self, system: &ActorSystem, offset: Offset) -> EventStream<K, T> {
         self.stream(system, Ok(Cursor::Kind(offset.0.into())), true)
     }

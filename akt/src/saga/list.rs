@@ -123,7 +123,6 @@ impl Sagas {
 
     /// Returns the selected sagas. The suspended ones have a list of their own. Any other filter reads
     /// all sagas of the kind, unless it has a complete [index](Saga::INDEX_STATUS).
-    #[must_use]
     pub fn list(&self, filter: SagaFilter) -> DataStream<SagaSummary> {
         let sagas = self.clone();
         paged(Bytes::new(), move |cursor| {

@@ -101,7 +101,7 @@ pub trait GrainKey: Clone + Eq + Hash + Send + Sync + 'static {
 
 /// The canonical bytes of a key.
 #[derive(Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct KeyBytes(SmallVec<[u8; 24]>);
+pub struct KeyBytes(SmallVec<u8, 24>);
 
 impl KeyBytes {
     /// Encodes a key.
@@ -127,7 +127,7 @@ impl KeyBytes {
     /// Copies bytes that may not be a valid key, in order to look them up.
     #[cfg(feature = "cluster")]
     pub(crate) fn unchecked(bytes: &[u8]) -> Self {
-        Self(SmallVec::from_slice(bytes))
+        Self(SmallVec::from_slice_copy(bytes))
     }
 
     /// Decodes a key from a byte slice.
@@ -175,7 +175,7 @@ impl fmt::Debug for KeyBytes {
 /// The output buffer for encoding a grain key.
 #[derive(Debug)]
 pub struct KeyWriter {
-    out: SmallVec<[u8; 24]>,
+    out: SmallVec<u8, 24>,
 }
 
 impl KeyWriter {
@@ -184,17 +184,17 @@ impl KeyWriter {
     pub fn fixed(&mut self, bytes: &[u8]) {
         // Most keys are a single integer, which this stores without the calls of a general insert.
         if self.out.is_empty() {
-            self.out = SmallVec::from_slice(bytes);
+            self.out = SmallVec::from_slice_copy(bytes);
         } else {
-            self.out.extend_from_slice(bytes);
+            self.out.extend_from_slice_copy(bytes);
         }
     }
 
     /// Appends bytes with a length prefix.
     pub fn sized(&mut self, bytes: &[u8]) {
         self.out
-            .extend_from_slice(&(bytes.len() as u64).to_be_bytes());
-        self.out.extend_from_slice(bytes);
+            .extend_from_slice_copy(&(bytes.len() as u64).to_be_bytes());
+        self.out.extend_from_slice_copy(bytes);
     }
 }
 

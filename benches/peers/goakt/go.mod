@@ -1,6 +1,6 @@
 module goakt-peer
 
-go 1.26.0
+go 1.27.0
 
 require github.com/tochemey/goakt/v4 v4.2.4
 

@@ -92,7 +92,7 @@ impl Depot {
         if let Some((failing, times, panics)) = &self.plan.failing
             && *failing == number
             && times
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
+                .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| {
                     left.checked_sub(1)
                 })
                 .is_ok()

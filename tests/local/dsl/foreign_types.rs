@@ -6,7 +6,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use akt::wire::{Encoding, EntryValue, UnixTime, Wire, fingerprint};
 use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime, Utc};
-use jiff::{Timestamp, Zoned, civil};
+use jiff::{Timestamp, ZonedDateTime, civil};
 use rust_decimal::Decimal;
 use serde_json::{Value, json};
 
@@ -82,11 +82,11 @@ struct ChronoTimes(DateTime<Utc>, NaiveDate, NaiveTime, NaiveDateTime);
 
 #[message(name = "Others")]
 #[derive(Debug, PartialEq)]
-struct Others(Zoned, Vec<Decimal>, Vec<Option<Value>>);
+struct Others(ZonedDateTime, Vec<Decimal>, Vec<Option<Value>>);
 
 #[test]
 fn values_match_the_golden_file() -> TestResult {
-    let landing: Zoned = "1969-07-20T21:17:40.125+01:00[Europe/Paris]".parse()?;
+    let landing: ZonedDateTime = "1969-07-20T21:17:40.125+01:00[Europe/Paris]".parse()?;
     let local = landing.datetime();
     let jiff = JiffTimes(landing.timestamp(), local.date(), local.time(), local);
     let local: NaiveDateTime = "1969-07-20T21:17:40.125".parse().unwrap();
@@ -132,7 +132,7 @@ fn invalid_text_is_refused() {
 
 #[test]
 fn zoned_keeps_its_instant_if_the_offset_has_changed() {
-    let zoned = from_text::<Zoned>("1970-01-01T05:00+05:00[Europe/Paris]", Encoding::Named);
+    let zoned = from_text::<ZonedDateTime>("1970-01-01T05:00+05:00[Europe/Paris]", Encoding::Named);
     assert_eq!(zoned.unwrap().timestamp(), Timestamp::UNIX_EPOCH);
 }
 
@@ -143,7 +143,7 @@ fn zone_that_the_system_lacks_is_bundled() {
         assert!(jiff::tz::TimeZone::get("Asia/Calcutta").is_err());
         for time in ["05:30+05:30", "05:00+05:00"] {
             let text = format!("1970-01-01T{time}[Asia/Calcutta]");
-            let zoned = from_text::<Zoned>(&text, Encoding::Named).unwrap();
+            let zoned = from_text::<ZonedDateTime>(&text, Encoding::Named).unwrap();
             assert_eq!(
                 zoned.to_string(),
                 "1970-01-01T05:30:00+05:30[Asia/Calcutta]"

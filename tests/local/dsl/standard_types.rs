@@ -14,7 +14,7 @@ use std::{fmt, io};
 use akt::actor::AskFault;
 use akt::persistence::MemoryStore;
 use akt::wire::Encoding;
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use super::foreign_types::{ENCODINGS, assert_interchangeable, round_trip};
 use super::messages::read;
@@ -209,7 +209,7 @@ struct Site {
     #[message(via(Url = text))]
     links: HashMap<Url, Vec<(Option<Url>, usize)>>,
     #[message(via(InOrder = map, SmallVec = list, Url = text))]
-    menu: InOrder<Arc<str>, SmallVec<[Url; 2]>>,
+    menu: InOrder<Arc<str>, SmallVec<Url, 2>>,
     #[message(via(Month = serde, LinkedList = list))]
     months: (LinkedList<Option<Month>>, BTreeMap<Month, u8>),
 }
@@ -219,8 +219,8 @@ fn foreign_types_work_at_any_depth() {
     round_trip(&Site {
         links: [(url("a"), vec![(Some(url("b")), 1), (None, 2)])].into(),
         menu: InOrder(vec![
-            ("z".into(), smallvec![url("c")]),
-            ("a".into(), smallvec![]),
+            ("z".into(), SmallVec::from([url("c")])),
+            ("a".into(), SmallVec::new()),
         ]),
         months: ([Some(Month(1)), None].into(), [(Month(2), 3)].into()),
     });
@@ -250,7 +250,7 @@ fn foreign_types_read_the_values_of_standard_ones() {
     #[derive(Debug)]
     struct After {
         #[message(via(InOrder = map, SmallVec = list, Url = text))]
-        links: InOrder<String, SmallVec<[Url; 1]>>,
+        links: InOrder<String, SmallVec<Url, 1>>,
         #[message(via(Month = serde))]
         added: Option<Month>,
     }
@@ -263,7 +263,10 @@ fn foreign_types_read_the_values_of_standard_ones() {
         )
     };
     let after = upgrade("https://b").unwrap();
-    assert_eq!(after.links.0, [("a".to_owned(), smallvec![url("b")])]);
+    assert_eq!(
+        after.links.0,
+        [("a".to_owned(), SmallVec::from([url("b")]))]
+    );
     assert_eq!(after.added, None);
     let error = upgrade("b").unwrap_err().to_string();
     assert!(error.contains("`links`: relative URL"), "{error}");
@@ -324,7 +327,7 @@ struct Crawler {
 #[handlers]
 impl Crawler {
     #[handler(via(Url = text, SmallVec = list))]
-    pub fn add(&mut self, urls: SmallVec<[Url; 2]>, by: Arc<str>) -> (usize, Option<Url>) {
+    pub fn add(&mut self, urls: SmallVec<Url, 2>, by: Arc<str>) -> (usize, Option<Url>) {
         self.visits += by.len();
         self.queue.extend(urls);
         (self.visits, self.queue.first().cloned())
@@ -354,7 +357,7 @@ async fn grain_takes_returns_and_stores_them() -> TestResult {
         let builder = akt::Node::builder("crawlers").store(store.clone());
         let node = builder.grain::<Crawler>().start().await?;
         let crawler = node.grain::<Crawler>("a".into());
-        let add = |url| crawler.add(smallvec![url], "me".into());
+        let add = |url| crawler.add(SmallVec::from([url]), "me".into());
         let added = soon(add(url("a")).idempotency_key(round.to_string())).await?;
         assert_eq!(added, (2 * round, Some(url("a"))));
 

@@ -32,7 +32,7 @@ struct Plan {
 }
 
 fn one_less(left: &AtomicU32) -> bool {
-    left.fetch_update(Ordering::AcqRel, Ordering::Acquire, |left| {
+    left.try_update(Ordering::AcqRel, Ordering::Acquire, |left| {
         left.checked_sub(1)
     })
     .is_ok()

@@ -21,7 +21,7 @@ struct Kid {
 
 fn one_less(left: &AtomicU32) -> bool {
     let less = |left: u32| left.checked_sub(1);
-    left.fetch_update(Ordering::AcqRel, Ordering::Acquire, less)
+    left.try_update(Ordering::AcqRel, Ordering::Acquire, less)
         .is_ok()
 }
 

@@ -27,7 +27,7 @@ struct Booking {
     #[message(codec = json)]
     count: u128,
     made: jiff::Timestamp,
-    zoned: jiff::Zoned,
+    zoned: jiff::ZonedDateTime,
     day: chrono::NaiveDate,
     opens: jiff::civil::Time,
     starts: chrono::NaiveDateTime,

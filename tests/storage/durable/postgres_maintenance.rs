@@ -343,7 +343,7 @@ async fn dates_of_any_year_are_parameters() {
             expected.push(date.into());
             let mut statements = vec![Statement::new(SECONDS, (date, local, utc, date))];
             if let Ok(time) = jiff::Timestamp::from_second(utc.timestamp()) {
-                let zoned = time.to_zoned(jiff::tz::TimeZone::UTC);
+                let zoned = time.to_zoned_datetime(jiff::tz::TimeZone::UTC);
                 statements.push(Statement::new(
                     SECONDS,
                     (zoned.date(), zoned.datetime(), zoned, date),

@@ -194,10 +194,7 @@ impl<P: WireProtocol + Send> AnyMessage for Option<P> {
     }
 
     fn decode(&mut self, call: InboundCall) -> Result<(), RejectedCall> {
-        match P::decode(call) {
-            Ok(message) => *self = Some(message),
-            Err(rejected) => return Err(rejected),
-        }
+        *self = Some(P::decode(call)?);
         Ok(())
     }
 

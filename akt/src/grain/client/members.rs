@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::future::select;
-use parking_lot::{Mutex, RwLock};
+use parking_lot::{Mutex, RecursiveRwLock};
 use tokio::sync::{Notify, watch};
 
 use super::routes::Routes;
@@ -52,7 +52,7 @@ pub(crate) struct Members {
     /// The members in the latest report, which are still dialed when none is reachable.
     last_reported: Mutex<Vec<NodeId>>,
     /// Follows the reports, one change at a time.
-    routes: RwLock<Routes>,
+    routes: RecursiveRwLock<Routes>,
     switching: tokio::sync::Mutex<()>,
     changed: Notify,
     /// The last contact point that answered a client, for when no member is known to be reachable.
@@ -70,7 +70,7 @@ impl Members {
             failure: Mutex::default(),
             reachable: Mutex::default(),
             last_reported: Mutex::default(),
-            routes: RwLock::default(),
+            routes: RecursiveRwLock::default(),
             switching: tokio::sync::Mutex::default(),
             changed: Notify::new(),
             fallback: Mutex::default(),
@@ -182,13 +182,7 @@ impl Members {
 
     /// Returns the members that are reachable and not leaving. There is at least one.
     pub(crate) fn usable(&self) -> Result<Vec<SocketAddr>, SendFault> {
-        let usable: Vec<_> = self
-            .routes
-            .read_recursive()
-            .usable
-            .iter()
-            .copied()
-            .collect();
+        let usable: Vec<_> = self.routes.read().usable.iter().copied().collect();
         self.check(|| (!usable.is_empty()).then_some(usable))
     }
 
@@ -220,7 +214,7 @@ impl Members {
         send: impl FnOnce(Result<SocketAddr, SendFault>) -> R,
     ) -> R {
         // Serializing or dropping a message runs user code, which may send another.
-        let routes = self.routes.read_recursive();
+        let routes = self.routes.read();
         send(self.check(|| routes.route(kind, key).or_else(|| *self.fallback.lock())))
     }
 

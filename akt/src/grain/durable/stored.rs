@@ -130,7 +130,6 @@ impl<G: Grain> StoredGrains<G> {
     /// path starts with `prefix`. Numbers are in ascending order, and shorter strings come first.
     ///
     /// This reads all keys of the kind, whatever the prefix.
-    #[must_use]
     pub fn keys(&self, prefix: &str) -> DataStream<G::Key> {
         let kind = self.kind.clone();
         let prefix = Arc::<str>::from(prefix);
@@ -143,7 +142,6 @@ impl<G: Grain> StoredGrains<G> {
     }
 
     /// Returns the waiting reminders and durable sends of all grains, with their recipients' keys.
-    #[must_use]
     pub fn calls(&self) -> DataStream<(G::Key, WaitingCall)> {
         let kind = self.kind.clone();
         let calls = paged(kind.first_call(), move |after| {
@@ -158,7 +156,6 @@ impl<G: Grain> StoredGrains<G> {
     }
 
     /// [Checks](StoredEntity::check) every grain, and returns those that cannot be loaded.
-    #[must_use]
     pub fn check(&self) -> DataStream<(StoredEntity, Problem)> {
         let kind = self.kind.clone();
         let all = paged(Bytes::new(), move |from: Bytes| {

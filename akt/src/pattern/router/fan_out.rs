@@ -37,7 +37,7 @@ const LOOKS: Backoff = Backoff::exponential(Duration::from_millis(1), ROUTER_POL
 pub(super) type AskPermit = OwnedSemaphorePermit;
 
 /// The routees that rejected a copy, with their faults.
-type Missing<'a, P> = SmallVec<[(&'a Arc<Routee<P>>, SendFault); 1]>;
+type Missing<'a, P> = SmallVec<(&'a Arc<Routee<P>>, SendFault), 1>;
 
 fn refused<P>(fault: SendFault, message: P) -> Refused<P> {
     let unsent = Unsent { fault, message };

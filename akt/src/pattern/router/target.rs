@@ -219,7 +219,7 @@ impl<P> Reasons<P> {
 fn loads<P: Protocol>(
     routees: &[Arc<Routee<P>>],
     count: fn(Load) -> usize,
-) -> SmallVec<[Option<usize>; 16]> {
+) -> SmallVec<Option<usize>, 16> {
     let routees = routees.iter();
     routees.map(|routee| routee.load().map(count)).collect()
 }

@@ -207,7 +207,6 @@ impl StoredEntity {
     }
 
     /// Returns the grain's reminders by name, and then the durable sends to it by sender.
-    #[must_use]
     pub fn calls(&self) -> DataStream<WaitingCall> {
         let kind = self.kind.clone();
         self.waiting_records()
@@ -217,7 +216,6 @@ impl StoredEntity {
     }
 
     /// Returns the reminders and durable sends for which the grain returned `Err`, oldest first.
-    #[must_use]
     pub fn failed_calls(&self) -> DataStream<(CallId, FailedCall)> {
         let path = self.path();
         // A damaged record keeps its ID, so that it can be dropped.

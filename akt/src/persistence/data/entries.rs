@@ -36,7 +36,6 @@ impl StoredEntity {
     ///
     /// The stream fails if there is no such collection, if it is marked `#[redact]`, or if the grain
     /// cannot be loaded.
-    #[must_use]
     pub fn entries(&self, field: &str) -> DataStream<EntryView> {
         let entity = self.clone();
         let field = field.to_owned();

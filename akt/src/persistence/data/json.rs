@@ -173,7 +173,6 @@ impl StoredEntity {
     }
 
     /// Returns the stored events whose numbers exceed `after`, in order.
-    #[must_use]
     pub fn events(&self, after: u64) -> DataStream<EventView> {
         let entity = self.clone();
         paged(after, move |after| {

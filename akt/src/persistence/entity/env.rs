@@ -86,11 +86,10 @@ impl Env {
 
     /// Returns `true` if the actor runs under a lease.
     pub(super) fn is_strict(&self) -> bool {
-        #[cfg(feature = "cluster")]
-        if self.actor.base().grant().is_some() {
-            return true;
+        cfg_select! {
+            feature = "cluster" => self.actor.base().grant().is_some(),
+            _ => false,
         }
-        false
     }
 
     /// Counts the occasions on which the store may have stopped matching the state.

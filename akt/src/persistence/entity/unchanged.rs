@@ -35,8 +35,8 @@ struct RunningStep {
     /// That of the last call that was admitted.
     budget: Option<TimeBudget>,
     baseline: Baseline,
-    told: SmallVec<[u64; 2]>,
-    outputs: SmallVec<[Output; 2]>,
+    told: SmallVec<u64, 2>,
+    outputs: SmallVec<Output, 2>,
 }
 
 impl IdleEntity {
@@ -126,7 +126,7 @@ pub(super) fn end_step(entity: &Entity) -> bool {
     }
 }
 
-fn release_all(entity: &Entity, outputs: &mut SmallVec<[Output; 2]>, last_committed: StepNumber) {
+fn release_all(entity: &Entity, outputs: &mut SmallVec<Output, 2>, last_committed: StepNumber) {
     let _outside_the_step = (Gated::enter(None), Scope::enter(None));
     let mut outputs = outputs.drain(..);
     let waiting = outputs.find_map(|output| {

@@ -38,7 +38,7 @@ texts! { rust_decimal::Decimal => |number| number.to_string(); }
 #[cfg(feature = "jiff")]
 texts! {
     jiff::Timestamp => |time| timestamp(time.as_nanosecond());
-    jiff::Zoned => |time| timestamp(time.timestamp().as_nanosecond());
+    jiff::ZonedDateTime => |time| timestamp(time.timestamp().as_nanosecond());
     jiff::civil::Date, jiff::civil::Time, jiff::civil::DateTime => |value| value.to_string();
 }
 

@@ -56,7 +56,7 @@ impl Model {
     /// Takes one entry of the run queue, if there is one.
     fn claim(&self) -> bool {
         self.runnable
-            .fetch_update(Ordering::AcqRel, Ordering::Acquire, |count| {
+            .try_update(Ordering::AcqRel, Ordering::Acquire, |count| {
                 count.checked_sub(1)
             })
             .is_ok()

@@ -16,6 +16,7 @@ pub(crate) fn encode(value: &impl Serialize) -> Vec<u8> {
 
 pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, String> {
     // ciborium would clear 4 KiB of scratch space for each request.
-    let mut scratch = SmallVec::<[u8; SMALL_BYTES]>::from_elem(0, bytes.len().clamp(16, 4096));
+    let mut scratch = SmallVec::<u8, SMALL_BYTES>::new();
+    scratch.resize(bytes.len().clamp(16, 4096), 0);
     ciborium::from_reader_with_buffer(bytes, &mut scratch).map_err(|error| error.to_string())
 }

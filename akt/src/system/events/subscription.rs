@@ -85,7 +85,7 @@ impl<E> fmt::Debug for Subscribe<E> {
     }
 }
 
-type Wakers = SmallVec<[(u64, Waker); 1]>;
+type Wakers = SmallVec<(u64, Waker), 1>;
 
 /// The buffer of one subscription and the tasks waiting on it.
 pub(super) struct Inbox<E>(Mutex<State<E>>);

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 type Contents = Arc<Mutex<Vec<u8>>>;
 
@@ -69,18 +69,18 @@ impl File {
 }
 
 impl StorageBackend for File {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.contents.lock().len() as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let contents = self.contents.lock();
         let range = range_in(&contents, offset, out.len())?;
         out.copy_from_slice(&contents[range]);
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.check_writable()?;
         let len = usize::try_from(len).map_err(io::Error::other)?;
         let mut contents = self.contents.lock();
@@ -91,11 +91,11 @@ impl StorageBackend for File {
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         self.check_writable()?;
         let mut contents = self.contents.lock();
         let range = range_in(&contents, offset, data.len())?;

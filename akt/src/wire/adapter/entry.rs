@@ -87,7 +87,7 @@ foreign!(rust_decimal::Decimal);
 #[cfg(feature = "jiff")]
 foreign!(
     jiff::Timestamp,
-    jiff::Zoned,
+    jiff::ZonedDateTime,
     jiff::civil::Date,
     jiff::civil::Time,
     jiff::civil::DateTime

@@ -123,7 +123,7 @@ macro_rules! text_forms {
 #[cfg(feature = "jiff")]
 text_forms! {
     jiff::Timestamp => "timestamp", "{}", str::parse;
-    jiff::Zoned => "zoned datetime", "{}", parse_zoned;
+    jiff::ZonedDateTime => "zoned datetime", "{}", parse_zoned;
     jiff::civil::Date => "date", "{}", str::parse;
     jiff::civil::Time => "local time", "{}", str::parse;
     jiff::civil::DateTime => "local datetime", "{}", str::parse;
@@ -155,13 +155,13 @@ impl TextForm for rust_decimal::Decimal {
 
 /// Keeps the instant if the zone's rules have changed, so that a stored value stays readable.
 #[cfg(feature = "jiff")]
-fn parse_zoned(text: &str) -> Result<jiff::Zoned, jiff::Error> {
+fn parse_zoned(text: &str) -> Result<jiff::ZonedDateTime, jiff::Error> {
     let strict = jiff::fmt::temporal::DateTimeParser::new();
     let lenient = jiff::fmt::temporal::DateTimeParser::new()
         .offset_conflict(jiff::tz::OffsetConflict::AlwaysOffset);
     crate::base::zones::with_database(|zones| {
         // The strict parser comes first, because it restores an offset that was rounded to minutes.
-        let parsed = strict.parse_zoned_with(zones, text);
-        parsed.or_else(|_| lenient.parse_zoned_with(zones, text))
+        let parsed = strict.parse_zoned_datetime_with(zones, text);
+        parsed.or_else(|_| lenient.parse_zoned_datetime_with(zones, text))
     })
 }

@@ -37,7 +37,7 @@ struct Field {
     /// `None` for a missing field.
     value: Option<Position>,
     /// Inline, since every field counts as unknown until it is read.
-    name: SmallVec<[u8; 24]>,
+    name: SmallVec<u8, 24>,
 }
 
 impl Field {
@@ -240,7 +240,7 @@ impl Record {
         Field {
             record: self,
             value,
-            name: SmallVec::from_slice(present(names).as_bytes()),
+            name: SmallVec::from_slice_copy(present(names).as_bytes()),
         }
     }
 

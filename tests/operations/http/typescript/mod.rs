@@ -209,10 +209,7 @@ fn client_passes_tsc_and_makes_calls() {
     project.write("usage.ts", include_str!("usage.ts"));
     project.run(&format!("{TSC} --allowJs --checkJs usage.ts explorer.js"));
     // The explorer's test covers the JavaScript client.
-    project.run(&format!(
-        "node --experimental-websocket out/usage.js http://{}/api",
-        server.address
-    ));
+    project.run(&format!("node out/usage.js http://{}/api", server.address));
 }
 
 #[test]
@@ -223,10 +220,7 @@ fn views_follow_random_edits_through_nginx() {
     let project = Project::new();
     project.write("client.js", &server.get("/client.js").body);
     project.write("edits.js", &script("edits.js"));
-    project.run(&format!(
-        "node --experimental-websocket edits.js http://{}/api",
-        nginx.address
-    ));
+    project.run(&format!("node edits.js http://{}/api", nginx.address));
 }
 
 #[test]

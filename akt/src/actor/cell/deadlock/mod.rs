@@ -28,7 +28,7 @@ use std::fmt::Write;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 
 use crate::actor::cell::deadlock::waiter::Waiter;
 use crate::actor::cell::{SystemMessage, current};
@@ -314,7 +314,7 @@ impl Reached {
 /// Finds a path from `first` to `caller`. If the wait is `exclusive`, a reentrant message to the
 /// caller does not close a cycle.
 fn cycle(caller: &AnyRef, exclusive: bool, first: Reached) -> Option<Vec<Reached>> {
-    let mut seen: SmallVec<[Reached; 4]> = smallvec![first];
+    let mut seen: SmallVec<Reached, 4> = SmallVec::from([first]);
     let mut here = 0;
     while let Some(reached) = seen.get(here) {
         if let Some(next) = reached.waits_for(here, caller.uid()) {

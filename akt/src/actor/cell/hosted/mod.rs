@@ -45,10 +45,9 @@ impl Fence {
 
     #[inline]
     pub(super) fn has_grant(&self) -> bool {
-        #[cfg(feature = "cluster")]
-        if self.fenced.is_some() {
-            return true;
+        cfg_select! {
+            feature = "cluster" => self.fenced.is_some(),
+            _ => false,
         }
-        false
     }
 }

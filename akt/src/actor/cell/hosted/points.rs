@@ -196,10 +196,7 @@ impl Turn<'_> {
     /// Returns `true` if another callback must not follow before the store has decided on the last.
     #[inline]
     pub(in crate::actor::cell) fn step_awaits_outcome(&mut self) -> bool {
-        if self.has_claim_savepoint() {
-            return true;
-        }
-        false
+        self.has_claim_savepoint()
     }
 
     /// `run` returns `None` if the hook has parked a future, whose end then ends the step.
@@ -324,11 +321,10 @@ impl Turn<'_> {
     /// Returns `true` if the actor must check after each message whether it can leave its node.
     #[inline]
     pub(in crate::actor::cell) fn is_waiting_to_move(&mut self) -> bool {
-        #[cfg(feature = "cluster")]
-        if self.is_departing() {
-            return true;
+        cfg_select! {
+            feature = "cluster" => self.is_departing(),
+            _ => false,
         }
-        false
     }
 
     /// Runs between messages, before the actor decides whether to stop.

@@ -42,7 +42,7 @@ impl Model {
 
     fn take(&self) -> bool {
         self.queued
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| {
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |count| {
                 count.checked_sub(1)
             })
             .is_ok()

@@ -211,7 +211,6 @@ impl<K: GrainKey, V: OrderedKey> IndexQuery<K, V> {
 
     /// Reads all entries, a page at a time, and ends after an error. A grain whose value changes
     /// meanwhile can appear twice or not at all.
-    #[must_use]
     pub fn stream(self) -> BoxStream<'static, Result<IndexEntry<K, V>, IndexError>>
     where
         V: Send + 'static,

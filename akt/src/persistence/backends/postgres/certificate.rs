@@ -87,7 +87,7 @@ impl Verifier {
             .iter()
             .any(|root| root.as_ref() == leaf.as_ref())
         {
-            if parsed.tbs_certificate.version != Version::V1 {
+            if parsed.tbs_certificate().version() != Version::V1 {
                 return checked;
             }
             // Version 1 has no extensions to check. Its issuer must be a root itself.
@@ -96,7 +96,7 @@ impl Verifier {
                 return Err(CertificateError::UnknownIssuer.into());
             }
         }
-        let validity = parsed.tbs_certificate.validity;
+        let validity = parsed.tbs_certificate().validity();
         if now.as_secs() < validity.not_before.to_unix_duration().as_secs() {
             Err(CertificateError::NotValidYet.into())
         } else if now.as_secs() > validity.not_after.to_unix_duration().as_secs() {
@@ -115,18 +115,18 @@ impl Verifier {
     }
 
     fn is_issued_by(&self, leaf: &Certificate, issuer: &Certificate) -> Result<bool, Error> {
-        if leaf.tbs_certificate.issuer != issuer.tbs_certificate.subject
+        if leaf.tbs_certificate().issuer() != issuer.tbs_certificate().subject()
             || has_extension(issuer, ID_CE_NAME_CONSTRAINTS)
         {
             return Ok(false);
         }
         // rustls identifies an algorithm by this encoding without its header.
-        let used = encode(&leaf.signature_algorithm)?;
+        let used = encode(leaf.signature_algorithm())?;
         let all = self.algorithms.all.iter().copied();
         let algorithms =
             all.filter(|algorithm| used.get(2..) == Some(&*algorithm.signature_alg_id()));
-        let signed = encode(&leaf.tbs_certificate)?;
-        is_signed(issuer, algorithms, &signed, leaf.signature.raw_bytes())
+        let signed = encode(leaf.tbs_certificate())?;
+        is_signed(issuer, algorithms, &signed, leaf.signature().raw_bytes())
     }
 }
 
@@ -158,12 +158,7 @@ fn check_name(
     {
         return checked;
     }
-    let mut attributes = leaf
-        .tbs_certificate
-        .subject
-        .0
-        .iter()
-        .flat_map(|part| part.0.iter());
+    let mut attributes = leaf.tbs_certificate().subject().iter();
     match attributes.find(|attribute| attribute.oid == COMMON_NAME) {
         Some(name) if matches_host(name.value.value(), host) => Ok(()),
         _ => Err(CertificateError::NotValidForName.into()),
@@ -189,12 +184,16 @@ fn encode(value: &impl Encode) -> Result<Vec<u8>, Error> {
 }
 
 fn has_extension(certificate: &Certificate, id: ObjectIdentifier) -> bool {
-    let mut extensions = certificate.tbs_certificate.extensions.iter().flatten();
+    let mut extensions = certificate
+        .tbs_certificate()
+        .extensions()
+        .into_iter()
+        .flatten();
     extensions.any(|extension| extension.extn_id == id)
 }
 
 fn public_key(certificate: &Certificate) -> Result<SubjectPublicKeyInfoDer<'static>, Error> {
-    encode(&certificate.tbs_certificate.subject_public_key_info).map(Into::into)
+    encode(certificate.tbs_certificate().subject_public_key_info()).map(Into::into)
 }
 
 fn is_signed(

@@ -101,7 +101,7 @@ pub(crate) struct Beginning {
 pub(crate) struct Draft {
     pub(crate) number: StepNumber,
     pub(crate) access: Access,
-    pub(crate) events: SmallVec<[Bytes; 1]>,
+    pub(crate) events: SmallVec<Bytes, 1>,
     pub(crate) deleted_after: Option<usize>,
     /// The size of its events and records.
     pub(crate) bytes: usize,
