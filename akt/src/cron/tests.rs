@@ -9,7 +9,7 @@ use crate::system::ScheduleError;
 
 fn utc(text: &str) -> SystemTime {
     let time: Timestamp = text.parse().expect("a time in UTC");
-    SystemTime::from(time)
+    SystemTime::try_from(time).expect("a time that the system can hold")
 }
 
 /// The first times after a start, in UTC.

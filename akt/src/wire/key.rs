@@ -127,7 +127,7 @@ impl KeyBytes {
     /// Copies bytes that may not be a valid key, in order to look them up.
     #[cfg(feature = "cluster")]
     pub(crate) fn unchecked(bytes: &[u8]) -> Self {
-        Self(SmallVec::from_slice_copy(bytes))
+        Self(SmallVec::from(bytes))
     }
 
     /// Decodes a key from a byte slice.
@@ -184,7 +184,7 @@ impl KeyWriter {
     pub fn fixed(&mut self, bytes: &[u8]) {
         // Most keys are a single integer, which this stores without the calls of a general insert.
         if self.out.is_empty() {
-            self.out = SmallVec::from_slice_copy(bytes);
+            self.out = SmallVec::from(bytes);
         } else {
             self.out.extend_from_slice_copy(bytes);
         }

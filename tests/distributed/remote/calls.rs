@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use akt::actor::SendFault;
-use akt::prelude::*;
 use akt::remote::{LookupError, RefusalReason};
 
 use tokio::sync::Semaphore;

@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use akt::actor::SendFault;
-use akt::prelude::*;
 use akt::remote::{Identity, LookupError, RefusalReason, Remote, RemoteError};
 use akt_tests::support::thread;
 use tokio::time::Instant;

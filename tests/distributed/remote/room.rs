@@ -1,7 +1,6 @@
 //! Backpressure from the outbound queue to a peer.
 
 use akt::actor::SendFault;
-use akt::prelude::*;
 use akt_tests::is_pending;
 
 use super::*;

@@ -1,7 +1,6 @@
 //! Calls between different versions of an actor: compatibility, rejection and mismatch reports.
 
 use akt::actor::DeadLetterReason;
-use akt::prelude::*;
 use akt::remote::LookupError;
 
 use super::*;

@@ -138,7 +138,7 @@ pub async fn load(node: Node, is_strict: bool, now: impl Fn() -> i64, record: im
         let mut ticks = tokio::time::interval(SECOND / 2);
         let mut named = None;
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        for turn in key.. {
+        for turn in key..u64::MAX {
             ticks.tick().await;
             let began = now();
             let write = (turn % 3 == 0).then_some(began as u64);

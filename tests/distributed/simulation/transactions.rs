@@ -164,7 +164,7 @@ async fn load(node: Node, now: impl Fn() -> i64, record: impl Fn(Op)) {
     let client = async |_| {
         let mut ticks = tokio::time::interval(SECOND / 4);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        for turn in 0.. {
+        for turn in 0..u64::MAX {
             ticks.tick().await;
             let began = now();
             let mut op = Op {

@@ -156,7 +156,10 @@ fn timestamps_are_text_of_fixed_width() {
         let time = jiff::Timestamp::new(seconds, 500).unwrap();
         let expected = Value::from(format!("{time:.9}"));
         assert_eq!(Value::from(time), expected);
-        assert_eq!(Value::from(std::time::SystemTime::from(time)), expected);
+        assert_eq!(
+            Value::from(std::time::SystemTime::try_from(time).unwrap()),
+            expected
+        );
         assert_eq!(
             Value::from(chrono::DateTime::from_timestamp(seconds, 500)),
             expected

@@ -150,7 +150,7 @@ impl Inbound {
     fn receive(&mut self, frame: Frame, context: Option<Frame>) -> Result<(), String> {
         let header = frame.header;
         let key = frame.ordering_key();
-        let grain_key = smallvec::SmallVec::<u8, 32>::from_slice_copy(frame.key());
+        let grain_key = smallvec::SmallVec::<u8, 32>::from(frame.key());
         let size = frame.bytes.len() + context.as_ref().map_or(0, |context| context.bytes.len());
         let has_timeout = header.correlation != 0 && header.timeout_ms != 0;
         let mut call = InboundCall {

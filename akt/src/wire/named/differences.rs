@@ -240,7 +240,7 @@ impl Record {
         Field {
             record: self,
             value,
-            name: SmallVec::from_slice_copy(present(names).as_bytes()),
+            name: SmallVec::from(present(names).as_bytes()),
         }
     }
 

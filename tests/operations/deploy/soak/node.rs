@@ -190,7 +190,7 @@ async fn drive(services: Services) {
     let mut ticks = interval(ROUND_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     let started = SystemTime::now().duration_since(UNIX_EPOCH).unwrap();
-    for id in u64::try_from(started.as_nanos()).unwrap().. {
+    for id in u64::try_from(started.as_nanos()).unwrap()..u64::MAX {
         ticks.tick().await;
         if id.is_multiple_of(4) {
             services.report();

@@ -1,6 +1,6 @@
 //! All forms of replies.
 #![deny(warnings)]
-#![allow(clippy::unused_unit)]
+#![allow(clippy::unused_unit, clippy::result_unit_err)]
 use std::io;
 
 use akt::prelude::*;

@@ -146,7 +146,10 @@ fn format_2_golden_file_loads() {
             push(&store, "named", extended(9)).await;
             push(&store, "archived", sparse.clone()).await;
             drop(store);
-            Database::open(&golden).unwrap().compact().unwrap();
+            Database::open(&golden)
+                .unwrap()
+                .compact(::redb::CompactionMode::Maximum)
+                .unwrap();
         }
         fs::copy(&golden, folder.file("a")).unwrap();
         let store = DeliveryStore::open(folder.file("a")).await.unwrap();
@@ -171,7 +174,10 @@ fn golden_file_with_a_set_field_loads() {
             let store = DeliveryStore::open(&golden).await.unwrap();
             push(&store, "q", extended(9)).await;
             drop(store);
-            Database::open(&golden).unwrap().compact().unwrap();
+            Database::open(&golden)
+                .unwrap()
+                .compact(::redb::CompactionMode::Maximum)
+                .unwrap();
         }
         fs::copy(&golden, folder.file("a")).unwrap();
         let store = DeliveryStore::open(folder.file("a")).await.unwrap();

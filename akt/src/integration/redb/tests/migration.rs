@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use ::redb::{Database, ReadableDatabase};
+use ::redb::{Database, ReadableDatabase, ReadableTable};
 
 use super::{Folder, checksummed, numbered, run};
 use crate::integration::redb::DeliveryStore;

@@ -35,27 +35,27 @@ impl FaultyFile {
 }
 
 impl StorageBackend for FaultyFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.0.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.0.read(offset, out)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.charge()?.set_len(len)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.charge()?.sync_data()
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         self.charge()?.write(offset, data)
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.0.close()
     }
 
@@ -77,7 +77,7 @@ fn faulty(path: &Path) -> ([FileQueue<String>; 2], Budget) {
     );
     let file = File::options().read(true).write(true).open(path).unwrap();
     let budget = Arc::new(Mutex::new(usize::MAX));
-    let backend = FaultyFile(FileBackend::new(file).unwrap(), Arc::clone(&budget));
+    let backend = FaultyFile(FileBackend::new(file), Arc::clone(&budget));
     let database = Database::builder().create_with_backend(backend).unwrap();
     let database = Arc::new(SharedDatabase::new(database, path.to_owned()));
     let queues = ["q", "other"].map(|name| FileQueue {
