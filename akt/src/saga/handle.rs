@@ -181,6 +181,9 @@ impl<S: Saga> SagaRef<S> {
     /// Resumes a saga that is suspended for changed arguments or unknown fields, and ignores that
     /// difference from now on. The call is not repeated: its recorded result stands. A signal that
     /// cannot be decoded is dropped.
+    ///
+    /// If [`resume`](Self::resume) has left the saga suspended because a step's idempotency key may
+    /// have expired, this runs that step again with a new key.
     pub fn accept(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
         self.host.control(Command::Accept)
     }

@@ -39,7 +39,7 @@ pub(crate) enum SagaCommand {
         /// The saga's kind.
         kind: String,
     },
-    /// Resume a saga, and ignore the changed arguments or unknown fields that suspended it.
+    /// Resume a saga, and ignore the changed arguments, unknown fields or expired key that suspended it.
     Accept(Target),
     /// Make a saga take no more steps, and run its compensations.
     Cancel(Target),

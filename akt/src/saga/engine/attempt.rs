@@ -163,10 +163,7 @@ impl Engine<'_> {
         } else {
             SAGA_FOREIGN_CALL_TIME
         };
-        // An operator may repeat a call whose key the recipient has forgotten.
-        let is_usable =
-            |keyed: &KeyedAttempt| !is_resumed || self.now < keyed.began + millis(period);
-        let earlier = earlier.and_then(|earlier| earlier.keyed).filter(is_usable);
+        let earlier = earlier.and_then(|earlier| earlier.keyed);
         let keys = self.keys(journal);
         let attempt = earlier.unwrap_or_else(|| KeyedAttempt {
             token: keys.new_seed(),

@@ -37,7 +37,7 @@ use super::status::Command;
 use super::step::{Action, Outcome, Step};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
-use crate::base::limits::SAGA_EARLY_SIGNAL_TTL;
+use crate::base::limits::{SAGA_EARLY_SIGNAL_TTL, SAGA_FOREIGN_KEY_TIME};
 use crate::base::rng::Rng;
 use crate::persistence::entity::Entity;
 use crate::persistence::records::stored_call::StoredCall;
@@ -181,9 +181,31 @@ impl Engine<'_> {
         }
     }
 
-    /// Accepts the difference for which the saga is suspended, but no other that the operator has
+    /// Returns the reason for a suspension if the current step has an unknown outcome, and its recipient may have
+    /// forgotten its idempotency key.
+    fn expired_key_reason(&self, journal: &Journal) -> Option<String> {
+        let pending = journal.pending.as_ref()?;
+        let expiry = pending.keyed?.began + millis(SAGA_FOREIGN_KEY_TIME);
+        if !journal.has_lost_result() || self.now < expiry {
+            return None;
+        }
+        let reason = format!(
+            "{} has an unknown outcome, and its idempotency key may have expired; if it has not taken effect, \
+             `accept` runs it again, and otherwise `abandon` the saga",
+            pending.label
+        );
+        Some(shortened(reason, REASON_BYTES))
+    }
+
+    /// Accepts the difference or the expired key for which the saga is suspended, but nothing that the operator has
     /// not seen.
     fn accept(&self, journal: &mut Journal) {
+        if journal.suspension.is_some() && journal.suspension == self.expired_key_reason(journal) {
+            if let Some(pending) = &mut journal.pending {
+                pending.keyed = None;
+            }
+            return self.resume(journal);
+        }
         if journal.suspension.is_some()
             && let Err(obstacle) = self.kind.replay(self.system, self.id, journal)
             && let Some(difference) = obstacle.difference
@@ -341,7 +363,10 @@ impl Engine<'_> {
             (Some(Wait::Task), _) => self.repeat_lost_task(journal, step, deadline)?,
             // An operator has resumed the saga. The step took effect, so it is repeated even if the
             // saga is interrupted.
-            (Some(Wait::Lost), _) => self.begin(journal, step, deadline)?,
+            (Some(Wait::Lost), _) => match self.expired_key_reason(journal) {
+                Some(reason) => return Err(reason),
+                None => self.begin(journal, step, deadline)?,
+            },
             (Some(Wait::Check(result)), _) => self.finish_compensation(journal, &step, &result),
             // What happened before the deadline counts, however late this host gets to it.
             (Some(Wait::Signal(until)), _) if goes_on => {

@@ -53,8 +53,8 @@ impl Engine<'_> {
                 await_operator(journal, what, &reason);
             }
             Err(AttemptError::Unknown(reason)) => {
-                let what = "has an unknown outcome; resuming asks again with the same key until 47 \
-                            hours after the call began, and repeats the call after that";
+                let what = "has an unknown outcome; resuming asks again with the same key, until 47 \
+                            hours after the call began";
                 await_operator(journal, what, &reason);
             }
         }
