@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use thiserror::Error;
 
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::step::undo_check::UnrestorableField;
 use crate::actor::{ActorPath, Ctx, TypedRef, WireNameTaken, WireProtocol};
 use crate::base::{limits, time};
@@ -32,6 +33,7 @@ use crate::wire::{KeyBytes, KeyError, KeyField, KindId, WireType};
 #[derive(Clone)]
 pub struct Grains {
     pub(super) service: Arc<Service>,
+    pub(super) request: RequestLink,
 }
 
 impl Grains {
@@ -111,7 +113,10 @@ impl Grains {
 
     /// Returns the grain service of `system`, for example in a handler.
     pub fn of(system: &ActorSystem) -> Option<Self> {
-        Service::of(system).map(|service| Self { service })
+        Service::of(system).map(|service| Self {
+            service,
+            request: system.request_link(),
+        })
     }
 
     /// Describes where a grain is placed in this node's view, and why. Does not activate it.
@@ -508,6 +513,7 @@ impl GrainsBuilder {
         self.cluster
             .set_workload(ids.len() + self.actors.len(), durable);
         Ok(Grains {
+            request: RequestLink::default(),
             service: Service::start(
                 &self.cluster,
                 self.kinds,

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures_core::future::BoxFuture;
 
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::call::timeouts::Told;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::protocol::facet::remote_protocols;
@@ -104,7 +105,7 @@ impl Remote {
     {
         Box::pin(async move {
             let found = self.find::<A::Protocol>(addr, name).await;
-            found.map(A::reference)
+            found.map(|actor| A::reference(actor.linked_to(RequestLink::current())))
         })
     }
 

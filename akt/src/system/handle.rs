@@ -4,12 +4,11 @@ use std::any::{Any, TypeId};
 use std::fmt;
 use std::sync::Arc;
 
-#[cfg(feature = "cluster")]
 use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::services::{HomeServices, Services};
 use crate::actor::{
-    Actor, ActorPath, AnyRef, Ctx, DeadLetter, Facet, Factory, Once, Spawn, SpawnOf, WireNameTaken,
-    declare,
+    Actor, ActorPath, ActorRef, AnyRef, Ctx, DeadLetter, Facet, Factory, Once, Spawn, SpawnOf,
+    WireNameTaken, declare,
 };
 use crate::dispatch::{Home, task};
 use crate::system::bounds::Bounds;
@@ -41,7 +40,6 @@ pub struct ActorSystem {
     pub(super) core: Arc<Core>,
     /// The default `Home` for actors.
     home: Arc<Home>,
-    #[cfg(feature = "cluster")]
     request: RequestLink,
 }
 
@@ -64,7 +62,6 @@ impl ActorSystem {
         Self {
             core,
             home,
-            #[cfg(feature = "cluster")]
             request: RequestLink::default(),
         }
     }
@@ -78,8 +75,7 @@ impl ActorSystem {
         }
     }
 
-    /// Returns the link of a reference to a grain that is made now.
-    #[cfg(feature = "cluster")]
+    /// Returns the link of a reference that is made now.
     #[inline]
     pub(crate) fn request_link(&self) -> RequestLink {
         self.request.for_reference()
@@ -128,7 +124,7 @@ impl ActorSystem {
     /// An actor without a factory cannot be restarted, so by default its first failure stops it.
     /// See [`ActorSystem::spawn_with`].
     pub fn spawn<A: Actor>(&self, actor: A) -> SpawnOf<'static, A, Once<A>> {
-        Spawn::top(Arc::clone(&self.home), Once(actor))
+        Spawn::top(Arc::clone(&self.home), Once(actor)).linked_to(self.request.clone())
     }
 
     /// Returns a builder that spawns a restartable top-level actor when awaited. `factory` creates
@@ -138,6 +134,7 @@ impl ActorSystem {
         F: Fn() -> A + Send + Sync + 'static,
     {
         Spawn::top(Arc::clone(&self.home), Factory(Box::new(factory)))
+            .linked_to(self.request.clone())
     }
 
     /// Looks up a running actor by name or path. Returns `None` if there is none or it is not an
@@ -148,14 +145,15 @@ impl ActorSystem {
     /// [reactivation](crate::actor::Spawn::reactivate) is found even while passivated.
     #[must_use]
     pub fn find<A: Facet + ?Sized>(&self, name: &str) -> Option<A::Ref> {
-        let actor = match self.core.names.activation_slot(&ActorPath::resolve(name)) {
-            Some(kept) => {
-                let found = kept.facet(&self.home, TypeId::of::<A::Protocol>())?;
-                *found.downcast().ok()?
-            }
-            None => self.find_any(name)?.facet()?,
-        };
-        Some(A::reference(actor))
+        let actor: ActorRef<A::Protocol> =
+            match self.core.names.activation_slot(&ActorPath::resolve(name)) {
+                Some(kept) => {
+                    let found = kept.facet(&self.home, TypeId::of::<A::Protocol>())?;
+                    *found.downcast().ok()?
+                }
+                None => self.find_any(name)?.facet()?,
+            };
+        Some(A::reference(actor.linked_to(self.request_link())))
     }
 
     /// Looks up an actor of any type by name or path.

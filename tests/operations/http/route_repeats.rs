@@ -254,6 +254,17 @@ async fn in_task(system: ActorSystem, way: &str, name: String, item: u32) -> Res
             let till = system.find::<Till>("till").unwrap();
             tokio::spawn(as_service(async move { Ok(till.sell().await?) }))
         }
+        "task-find" => {
+            tokio::spawn(async move { Ok(system.find::<Till>("till").unwrap().sell().await?) })
+        }
+        "task-found" => {
+            let till = system.find::<Till>("till").unwrap();
+            tokio::spawn(async move { Ok(till.sell().await?) })
+        }
+        "task-spawn" => tokio::spawn(async move {
+            let porter = system.spawn(Porter).await.unwrap();
+            Ok(porter.fill(basket).await?)
+        }),
         "task-transaction" => tokio::spawn(async move {
             system.transaction(vec![basket.add(1)]).await?;
             Ok(())
@@ -426,6 +437,7 @@ fn retry_doubles_no_effect_however_the_route_reaches_the_grain() {
         ("reader", 1, 500),
         ("task-reference", 1, 409),
         ("task-system", 1, 409),
+        ("task-spawn", 2, 500),
         ("task-transaction", 1, 409),
     ];
     for (index, server) in servers.iter().enumerate() {
@@ -455,7 +467,7 @@ fn retry_of_a_call_that_cannot_have_a_key_is_refused() {
         let sales = server.runtime.wait(async { till.sales().await }).unwrap();
         sales + items(&server, "a").iter().sum::<u32>()
     };
-    for way in ["local", "till", "task-scope"] {
+    for way in ["local", "till", "task-scope", "task-find", "task-found"] {
         let before = effects();
         let post = |key| send(&server, &format!("{way}/a"), "1", key);
         assert_eq!(post(Some(way)).status, 204, "{way}");

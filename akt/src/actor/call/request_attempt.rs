@@ -162,7 +162,7 @@ pub(crate) struct AttemptNote {
 }
 
 /// Carries an attempt into the tasks that its route spawns, which inherit no context. It is part of what a route can
-/// hand to a task: its system, its references to grains and its [scopes](super::caller::Caller::scope).
+/// hand to a task: its system, its references and its [scopes](super::caller::Caller::scope).
 #[derive(Default)]
 pub(crate) struct RequestLink(Option<Arc<Link>>);
 
@@ -182,6 +182,12 @@ impl RequestLink {
     pub(crate) fn current() -> Self {
         let keys = super::message_context::request_keys();
         Self(keys.map(|keys| Arc::new(Link::To(keys.attempt().clone()))))
+    }
+
+    /// Returns `true` if the link is to a request.
+    #[inline]
+    pub(crate) fn is_set(&self) -> bool {
+        matches!(self.0.as_deref(), Some(Link::To(_)))
     }
 
     /// Returns the link of a reference that is made from a system with this link.

@@ -148,7 +148,15 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Returns `true` if the reference leads straight to a mailbox that has a limit or an order of its own.
     pub(crate) fn has_local_bound(&self) -> bool {
-        matches!(&self.target, Target::Local(cell) if cell.base().bound.is_some())
+        matches!(&self.unlinked().target, Target::Local(cell) if cell.base().bound.is_some())
+    }
+
+    /// Returns the target, unless it is a local mailbox.
+    pub(super) fn port(&self) -> Option<&dyn RefTarget<P>> {
+        match &self.target {
+            Target::Local(_) => None,
+            Target::Port(port) => Some(&**port),
+        }
     }
 
     /// Delivers with a context, to a non-default mailbox, or from a fenced or durable actor.
@@ -225,6 +233,10 @@ impl<P: Protocol> ActorRef<P> {
             }
             Target::Port(port) => port,
         };
+        // A linked reference must not try a tell first, which would count a full mailbox as a loss.
+        if cfg!(feature = "http") && self.has_local_bound() {
+            return port.deliver_waiting(message).await;
+        }
         if is_paced && let Some(caught_up) = port.pace() {
             caught_up.await;
         }
@@ -249,7 +261,7 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Refuses the tell of a hand-written route whose request has a key, if it can change a durable actor that is not a grain.
     pub(in crate::actor) fn check_route_tell(&self, message: P) -> Result<P, TellError<P>> {
-        if let Target::Local(cell) = &self.target
+        if let Target::Local(cell) = &self.unlinked().target
             && cell.base().vtable().is_durable()
             && cell.base().owner().is_none()
             && !(message.is_special() || message.only_reads() || message.is_idempotent())

@@ -3,6 +3,7 @@
 pub(super) mod actor_ref;
 pub(crate) mod address;
 pub(super) mod any;
+mod linked;
 pub(super) mod owned;
 pub(super) mod recipient;
 pub(crate) mod target;

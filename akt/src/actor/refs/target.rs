@@ -14,6 +14,7 @@ use crate::actor::error::{SendFault, Unsent};
 use crate::actor::message::{StopReason, Terminated};
 use crate::actor::options::HandlerOptions;
 use crate::actor::path::ActorPath;
+use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::AnyRef;
 use crate::actor::remoting::transport::InboundCall;
@@ -66,6 +67,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
     #[doc(hidden)]
     fn translates(&self) -> bool {
         false
+    }
+
+    /// Returns the real reference if the target only links its calls to an HTTP request.
+    #[doc(hidden)]
+    fn linked(&self) -> Option<&ActorRef<P>> {
+        None
     }
 
     /// Returns the actor's path.

@@ -189,6 +189,7 @@ impl<'a> Settings<'a> {
             slot,
             reactivation,
             metrics,
+            request: _,
         } = given.map_or_else(Given::default, |given| *given);
         let named = match name {
             Some(name) if path.is_none() => {

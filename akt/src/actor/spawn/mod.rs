@@ -20,6 +20,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::deadlock::waiter::LifecycleWait;
 use crate::actor::context::Ctx;
 use crate::actor::error::{AskError, SpawnError};
@@ -123,6 +124,23 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
 
     pub(crate) fn child(parent: &'a mut Ctx, source: S) -> Self {
         Self::new(Parent::Actor(parent), source)
+    }
+
+    /// Links the new actor's reference to `request`.
+    #[inline]
+    pub(crate) fn linked_to(mut self, request: RequestLink) -> Self {
+        if request.is_set() {
+            self.given().request = request;
+        }
+        self
+    }
+
+    #[inline]
+    fn request_link(&self) -> RequestLink {
+        match &self.given {
+            Some(given) => given.request.clone(),
+            None => RequestLink::default(),
+        }
     }
 
     /// Sets the name used for lookups, which must be unique among siblings.
@@ -256,8 +274,9 @@ impl<'a, A: Actor, S: Source<A>> Spawn<'a, A, S> {
     /// - the dispatcher does not exist; or
     /// - the thread for a [pinned](Self::pinned) actor cannot be started.
     pub fn start(self) -> Result<A::Ref, SpawnError> {
+        let request = self.request_link();
         let (actor_ref, _) = self.begin_with(false)?;
-        Ok(A::Ref::from_actor_ref(actor_ref))
+        Ok(A::Ref::from_actor_ref(actor_ref.linked_to(request)))
     }
 
     pub(super) fn begin(self) -> Result<Begun<A>, SpawnError> {
@@ -403,9 +422,10 @@ impl<A: Actor, S: Source<A>> IntoFuture for Spawn<'_, A, S> {
 
     /// Spawns the actor now; the future waits for its start hook.
     fn into_future(self) -> Spawning<A> {
+        let request = self.request_link();
         match self.begin() {
             Ok((actor_ref, receiver)) => Spawning {
-                result: Some(Ok(A::Ref::from_actor_ref(actor_ref))),
+                result: Some(Ok(A::Ref::from_actor_ref(actor_ref.linked_to(request)))),
                 receiver,
                 wait: LifecycleWait::default(),
             },

@@ -4,6 +4,7 @@ use std::any::{Any, TypeId};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::services::{AnyActivationSlot, Handoff, Owner};
 use crate::actor::metrics::MetricsLevel;
 use crate::actor::options::{Passivation, Requirement};
@@ -47,6 +48,8 @@ pub(crate) struct Given {
     /// The slot of a reactivatable actor.
     pub(crate) reactivation: Option<Weak<dyn AnyActivationSlot>>,
     pub(crate) metrics: Option<MetricsLevel>,
+    /// The link of the reference that the spawn returns.
+    pub(crate) request: RequestLink,
 }
 
 /// An actor's dependencies, by type.

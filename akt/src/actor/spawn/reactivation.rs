@@ -826,6 +826,7 @@ impl<A: Actor> IntoFuture for Reactivated<A> {
     type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send>>;
 
     fn into_future(self) -> Self::IntoFuture {
+        let request = self.spawn.request_link();
         let begun = self.begin();
         Box::pin(async move {
             let (newcomer, receiver) = begun?;
@@ -834,10 +835,8 @@ impl<A: Actor> IntoFuture for Reactivated<A> {
             activation_slot.inner.lock().is_spawned = true;
             let home = Arc::clone(&newcomer.1);
             drop(newcomer);
-            Ok(A::Ref::from_actor_ref(SlotTarget::reference(
-                activation_slot,
-                home,
-            )))
+            let actor = SlotTarget::reference(activation_slot, home);
+            Ok(A::Ref::from_actor_ref(actor.linked_to(request)))
         })
     }
 }

@@ -108,12 +108,12 @@ impl Grains {
         &self,
         path: &str,
     ) -> Result<A::Ref, OperationError> {
-        let actor = self
+        let actor: ActorRef<A::Protocol> = self
             .service
             .directory
             .reference(path.strip_prefix("/user/").unwrap_or(path).to_owned());
         if check(&actor).await? {
-            Ok(A::reference(actor))
+            Ok(A::reference(actor.linked_to(self.request.for_reference())))
         } else {
             Err(OperationError::NoSuchActor)
         }

@@ -297,8 +297,10 @@ impl<A: Actor, K> Router<A, K> {
 }
 
 fn reference<A: Actor>(core: &Arc<Core<A::Protocol>>, hash: Option<u64>) -> A::Ref {
+    let request = core.system.request_link();
     let core = Arc::clone(core);
-    A::Ref::from_actor_ref(ActorRef::from_target(Arc::new(Target { core, hash })))
+    let actor = ActorRef::<A::Protocol>::from_target(Arc::new(Target { core, hash }));
+    A::Ref::from_actor_ref(actor.linked_to(request))
 }
 
 impl<A: Actor, K> Deref for Router<A, K> {

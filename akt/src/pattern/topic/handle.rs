@@ -120,6 +120,7 @@ impl<M: Clone + Send + 'static> Topic<M> {
                 dropped: 1,
             };
         }
+        let _request = self.system.request_link().enter();
         match &self.relay {
             Some(relay) => relay.publish(self, message),
             None => {

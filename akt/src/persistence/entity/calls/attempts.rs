@@ -80,7 +80,8 @@ pub(super) fn diverged(method: &str) -> StoreError {
 fn relayed_again(method: &str) -> StoreError {
     let detail = format!(
         "an earlier attempt at the same HTTP request has already called `{method}`, in a way that keeps no reply; let \
-         the route itself call a grain's serializable handler, or give the call its own idempotency key"
+         the route itself call a grain's serializable handler, or give the call its own idempotency key; if the call is \
+         not for that request, use a reference or an `ActorSystem` that was obtained outside of the route"
     );
     StoreError::new(StoreErrorKind::KeyReused, detail)
 }
