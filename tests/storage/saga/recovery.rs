@@ -256,3 +256,39 @@ async fn alias_matches_journaled_steps_and_compensations() {
     // The counter is not durable, so it shows only the calls since the restart.
     assert_eq!(node.grain::<Renamed>(1).raise(0).await, Ok(100));
 }
+
+#[tokio::test(start_paused = true)]
+async fn unknown_outcome_is_repeated_with_a_new_key_only_if_accepted() {
+    let code: Code = |ctx| {
+        Box::pin(async move {
+            let [one, other] = [1, 2].map(|key| ctx.grain::<Account>(key));
+            let calls = (one.deposit(1), other.deposit(1));
+            ctx.transaction(calls).await.unwrap();
+            Ok(0)
+        })
+    };
+    for (hours, has_expired) in [(46, false), (48, true)] {
+        let world = World::default();
+        let node = world.node(0, code).await;
+        // The transaction is still waiting for its first grain when the node stops.
+        assert_eq!(balance(&node, 1).await, 0);
+        node.grain::<Account>(1).suspend().unwrap();
+        pass(1).await;
+        node.saga::<Script>("a").start(Script).await.unwrap();
+        pass(1).await;
+        node.system().shutdown_now().await;
+
+        let node = world.node(hours * 3600, code).await;
+        let saga = node.saga::<Script>("a");
+        pass(60).await;
+        assert_suspended(&saga, "unknown outcome").await;
+        saga.resume().await.unwrap();
+        if has_expired {
+            assert_suspended(&saga, "key may have expired").await;
+            assert_eq!(balance(&node, 1).await, 0);
+            saga.accept().await.unwrap();
+        }
+        assert_eq!(soon(saga.result()).await, Ok(0));
+        assert_eq!(balance(&node, 1).await, 1);
+    }
+}
