@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use akt::actor::{CallInfo, SendFault};
 use akt::grain::{Grain, NotReady};
+use akt::persistence::store::StoreFuture;
 use akt::testkit::sim::Simulation;
 use akt_tests::harness::{Harness, History};
 use akt_tests::support::threads;
-use akt_tests::wrapper::{Observer, Wrapper};
+use akt_tests::wrapper::{Hooks, Observer, Wrapper};
 use porcupine_rs::{Model, Operation};
 
 use crate::durable::fixtures::*;
@@ -608,6 +609,83 @@ fn second_cluster_waits_while_one_without_its_store_serves_reads() {
         let rest = if restarts { 65 } else { 25 };
         assert!(run.successes_in(rest * SECOND)[1] > 0, "{restarts}");
         assert!(is_linearizable(&run.history.lock().unwrap()), "{restarts}");
+    }
+}
+
+/// Delays one operation of the store, or all of them, while its flag is set.
+struct Hold(Arc<AtomicBool>, Option<&'static str>);
+
+impl Hooks for Hold {
+    fn before(&self, operation: &'static str, _: usize) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            while self.0.load(Ordering::Relaxed) && self.1.is_none_or(|held| held == operation) {
+                tokio::time::sleep(SECOND / 10).await;
+            }
+            Ok(())
+        })
+    }
+}
+
+#[test]
+fn node_that_pauses_before_a_heartbeat_waits_for_the_lease_of_a_later_cluster() {
+    let holds_heartbeat = Arc::new(AtomicBool::new(false));
+    let cuts_later_cluster = Arc::new(AtomicBool::new(false));
+    let first = Arc::clone(&holds_heartbeat);
+    let later = Arc::clone(&cuts_later_cluster);
+    let store = MemoryStore::new();
+    let mut sim = Simulation::new(seed(), 4, move |index, node| {
+        // A heartbeat begins with a `read` of the list's row.
+        let hold = match index {
+            0 => Hold(Arc::clone(&first), Some("read")),
+            _ => Hold(Arc::clone(&later), None),
+        };
+        let seeds = match index {
+            0 | 1 => ["10.0.0.1:7000", "10.0.0.2:7000"],
+            _ => ["10.0.0.3:7000", "10.0.0.4:7000"],
+        };
+        let store = Wrapper::new(Arc::new(store.clone()), hold);
+        let node = node.grain::<Register>().store(store);
+        node.seeds(seeds).exclusive_store(false)
+    });
+    sim.set_step(SECOND / 100);
+    (0..2).for_each(|node| sim.start(node));
+    sim.run_until("it has started", |sim| sim.node(1).is_some());
+    sim.run_for(5 * SECOND);
+
+    // A node that is left alone gives up its lease in a heartbeat.
+    holds_heartbeat.store(true, Ordering::Relaxed);
+    sim.shutdown(1);
+    sim.run_for(3 * SECOND);
+    sim.pause(0);
+    (2..4).for_each(|node| sim.start(node));
+    sim.run_for(80 * SECOND);
+    let mut run = Run {
+        sim,
+        history: Arc::default(),
+        clock: Arc::new(1.into()),
+    };
+    run.load(2, false);
+    assert!(run.successes_in(5 * SECOND)[0] > 0);
+
+    cuts_later_cluster.store(true, Ordering::Relaxed);
+    holds_heartbeat.store(false, Ordering::Relaxed);
+    run.sim.resume(0);
+    run.load(0, true);
+    assert!(run.successes_in(80 * SECOND)[1] > 0);
+    assert!(is_linearizable(&run.history.lock().unwrap()));
+}
+
+#[test]
+fn outage_that_delays_a_heartbeat_causes_no_wait_for_a_lease() {
+    for fault in [Fault::Down, Fault::Stalled, Fault::LostAck] {
+        let mut run = Run::new();
+        // The others give up their leases in a heartbeat.
+        run.sim.kill(2);
+        (0..2).for_each(|node| run.sim.store(node).inject(fault));
+        run.sim.run_for(15 * SECOND);
+        (0..2).for_each(|node| run.sim.store(node).heal());
+        let waited = time_to_write(&mut run.sim, WRITER);
+        assert!(waited <= 10 * SECOND, "{fault:?}: {waited:?}");
     }
 }
 

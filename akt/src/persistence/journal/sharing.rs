@@ -30,7 +30,7 @@ use crate::base::time::{self, Instant};
 use crate::persistence::StoreError;
 use crate::persistence::store::unavailable;
 
-/// How old the last read may be for a node to load a grain. After longer, the others may have removed its record.
+/// How long after [`ListRead::kept_from`] a node may load a grain. After longer, the others may have removed its record.
 const LISTING_VALIDITY: Duration = Duration::from_secs(15);
 
 const WRITE_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -70,6 +70,8 @@ pub(crate) fn with_drift(duration: Duration) -> Duration {
 /// A read of the list that included this node.
 pub(crate) struct ListRead {
     pub(crate) began: Instant,
+    /// When the read began, or when the renewal of this node's record was due, if that is earlier.
+    pub(crate) kept_from: Instant,
     pub(crate) own_pace: Pace,
     /// The slowest pace of the listed hosts that could activate one of this node's grains.
     pub(crate) rival_pace: Pace,
@@ -134,6 +136,7 @@ enum State {
 struct Listed {
     /// When the last successful read began.
     read: Instant,
+    kept_from: Instant,
     validity: Duration,
     /// The end of the validity, or of this node's lease.
     valid_until: Instant,
@@ -152,7 +155,7 @@ impl Listed {
 
     /// Returns `true` if this node is still listed, and no other cluster holds a lease from before that.
     fn is_noticed(&self, now: Instant) -> bool {
-        now < self.read + LISTING_VALIDITY && !self.awaits_lease(now)
+        now < self.kept_from + LISTING_VALIDITY && !self.awaits_lease(now)
     }
 }
 
@@ -235,6 +238,7 @@ impl Sharing {
         }
         Listed {
             read: read.began,
+            kept_from: read.kept_from,
             validity,
             valid_until: valid_until.max(read.own_lease_end.unwrap_or(valid_until)),
             writable_from,
@@ -250,6 +254,7 @@ impl Sharing {
             if let State::Listed(listed) = state {
                 debug_assert!(listed.shared.is_empty(), "no other cluster is listed");
                 listed.read = time;
+                listed.kept_from = time;
                 listed.valid_until = time + listed.validity;
             }
         });

@@ -300,16 +300,15 @@ mod tests {
 
     #[test]
     fn golden_files_load() {
-        for (version, has_started_alone, lease_seconds) in
-            [(1, false, 0), (2, true, 0), (3, true, 60)]
-        {
+        let current = HostRecord {
+            has_started_alone: true,
+            lease_seconds: 60,
+            may_await_lease: true,
+            ..host("eu", 7)
+        };
+        for (version, expected) in [(1, host("eu", 7)), (2, current)] {
             let root = env!("CARGO_MANIFEST_DIR");
             let path = format!("{root}/../tests/compat/host-record-{version}.cbor");
-            let expected = HostRecord {
-                has_started_alone,
-                lease_seconds,
-                ..host("eu", 7)
-            };
             let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
             if may_write && !std::fs::exists(&path).unwrap() {
                 std::fs::write(&path, cbor::encode(&expected)).unwrap();

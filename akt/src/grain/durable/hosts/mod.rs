@@ -128,6 +128,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
         start: system.extension::<StartCheck>(),
         promises: Ledger::of(system),
         written: time::now(),
+        sighting: None,
         is_listed: false,
         has_relisted: false,
         others: BTreeMap::new(),

@@ -49,6 +49,8 @@ pub(super) struct Monitor {
     pub(super) promises: Arc<Ledger>,
     /// When the last successful write of this node's record began.
     pub(super) written: Instant,
+    /// `None` until a read has shown this node's record.
+    pub(super) sighting: Option<Sighting>,
     /// A read has shown this node's record since it was last missing.
     pub(super) is_listed: bool,
     /// This node has had to list itself again, so its view of the members may be out of date.
@@ -56,6 +58,21 @@ pub(super) struct Monitor {
     /// By the names of their records.
     pub(super) others: BTreeMap<Bytes, Other>,
     pub(super) findings: watch::Sender<Option<Findings>>,
+}
+
+/// The last read that has shown this node's record.
+#[derive(Clone, Copy)]
+pub(super) struct Sighting {
+    began: Instant,
+    /// The heartbeat that it has shown, or a later one that was confirmed before the record could expire.
+    heartbeat: u64,
+}
+
+impl Sighting {
+    /// Returns `true` if `heartbeat`, which the store has by `now`, may have replaced a record that had expired.
+    fn may_have_expired_before(self, heartbeat: u64, now: Instant) -> bool {
+        heartbeat != self.heartbeat && now >= self.began + RENEWAL_GRACE
+    }
 }
 
 /// Another process in the list. The times are this node's, so clock skew does not matter.
@@ -208,19 +225,21 @@ impl Monitor {
             self.journal.poll_slack()
         };
         let mut records = list::poll(&self.journal, slack).await?;
-        let is_missing = !records.iter().any(|record| record.name == self.name);
-        let is_overdue = self
-            .next_renewal()
-            .is_some_and(|due| time::now() >= due + RENEWAL_GRACE);
-        if is_missing || is_overdue {
-            self.set_unlisted(store, is_missing);
+        let mut recorded = self.own_record(&records);
+        if recorded.as_ref().is_none_or(|it| self.may_lapse(it)) {
+            self.set_unlisted(store, recorded.is_none());
             self.write_heartbeat(store).await?;
             // Each node reads after it writes, so of two that start together, one sees the other.
             began = time::now();
             records = list::read(store).await?;
+            recorded = self.own_record(&records);
         }
-        let own_record = records.iter().find(|record| record.name == self.name);
-        let recorded = own_record.map(|record| HostRecord::decode(&record.data));
+        self.sighting = recorded.as_ref().map(|it| Sighting {
+            began,
+            heartbeat: it.heartbeat,
+        });
+        // A host that this read first shows as a stranger has only begun to wait for the record's expiry.
+        let kept_from = began.min(self.next_renewal().unwrap_or(began));
         self.observe(records);
         self.follow_leases();
         let findings = self.evaluate(began);
@@ -242,7 +261,7 @@ impl Monitor {
             !findings.shared.is_empty() && time::now() >= self.written + MIN_HEARTBEAT_INTERVAL;
         let needs_heartbeat = is_renewal_due || has_new_origins || is_proof_due || !is_recorded;
         // This node must stop using its lease before a heartbeat says so.
-        self.publish_read(began, is_recorded, findings.shared.clone());
+        self.publish_read(began, kept_from, is_recorded, findings.shared.clone());
         self.report(findings);
         if needs_heartbeat {
             self.write_heartbeat(store).await?;
@@ -252,6 +271,23 @@ impl Monitor {
             store.remove(expired).await?;
         }
         Ok(())
+    }
+
+    fn own_record(&self, records: &[Record]) -> Option<HostRecord> {
+        let own = records.iter().find(|record| record.name == self.name)?;
+        Some(HostRecord::decode(&own.data))
+    }
+
+    /// Returns `true` if this node's record could expire before its next heartbeat, or could have before its last.
+    fn may_lapse(&self, recorded: &HostRecord) -> bool {
+        let now = time::now();
+        let is_overdue = self
+            .next_renewal()
+            .is_some_and(|due| now >= due + RENEWAL_GRACE);
+        let was_late = self
+            .sighting
+            .is_some_and(|last| last.may_have_expired_before(recorded.heartbeat, now));
+        is_overdue || was_late
     }
 
     /// Prepares for a heartbeat that may create this node's record.
@@ -283,7 +319,13 @@ impl Monitor {
     }
 
     /// Tells the grains what the read that `began` has shown.
-    fn publish_read(&self, began: Instant, is_recorded: bool, shared: Vec<&'static str>) {
+    fn publish_read(
+        &self,
+        began: Instant,
+        kept_from: Instant,
+        is_recorded: bool,
+        shared: Vec<&'static str>,
+    ) {
         // A new host must count before the read extends the time in which grains answer from memory.
         let own_pace = self.own.pace();
         let names = self.rival_hosts().map(Other::name).collect();
@@ -296,6 +338,7 @@ impl Monitor {
         let slowest = paces.max_by_key(|pace| pace.validity());
         self.journal.sharing.set_listed(ListRead {
             began,
+            kept_from,
             own_pace,
             rival_pace: slowest.unwrap_or(Pace::Fast),
             own_lease_end: own_lease.map(|lease| renewed + lease),
@@ -347,6 +390,11 @@ impl Monitor {
         self.own.heartbeat += 1;
         list::put(store, &self.name, &self.own).await?;
         self.written = began;
+        if let Some(sighting) = &mut self.sighting
+            && !sighting.may_have_expired_before(self.own.heartbeat, time::now())
+        {
+            sighting.heartbeat = self.own.heartbeat;
+        }
         Ok(())
     }
 
