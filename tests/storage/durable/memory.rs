@@ -1,10 +1,14 @@
 //! Only a crash erases a grain's memory: neither an error nor an outage of the store does.
 
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 use std::time::Duration;
 
+use akt::grain::TransactionError;
 use akt::persistence::DurableMap;
+use akt::persistence::store::{StoreFuture, Write, WriteOutcome};
 use akt_tests::support::{Latch, eventually};
+use akt_tests::wrapper::{Hooks, Wrapper};
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -184,6 +188,64 @@ async fn each_operation_of_the_store_is_repeated_once_it_returns() {
         store.heal();
         pass(3).await;
         assert_eq!(device.view().await, Ok((0, vec![7])), "{operation}");
+    }
+}
+
+/// Gives the commit of a transaction a fault, after which the store stays down.
+struct OutageAtCommit(MemoryStore, Fault);
+
+impl Hooks for OutageAtCommit {
+    fn commit_transactions<'a>(
+        &'a self,
+        inner: &'a dyn Store,
+        transactions: Vec<Vec<Write>>,
+    ) -> StoreFuture<'a, Vec<WriteOutcome>> {
+        Box::pin(async move {
+            self.0.inject(self.1);
+            let outcomes = inner.commit_transactions(transactions).await;
+            self.0.inject(Fault::Down);
+            outcomes
+        })
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn outcome_of_a_transaction_is_found_once_the_store_returns() {
+    for (fault, committed) in [(Fault::LostAck, 1), (Fault::Unreachable, 0)] {
+        for changes in [[1, 1], [1, 0], [0, 1]] {
+            let case = format!("{fault:?}, {changes:?}");
+            let store = MemoryStore::new();
+            let hooks = OutageAtCommit(store.clone(), fault);
+            let node = overlapping(Wrapper::new(Arc::new(store.clone()), hooks));
+            let node = node.grain::<Device>().start().await.unwrap();
+            let devices = [1, 2].map(|key| node.grain::<Device>(key));
+            let [first, second] = &devices;
+            first.reading(7).await.unwrap();
+            second.reading(7).await.unwrap();
+            // The silence raises one alarm on each.
+            pass(11).await;
+
+            let error = match changes {
+                [1, 1] => node
+                    .transaction((first.alarm(), second.alarm()))
+                    .await
+                    .err(),
+                [1, 0] => node.transaction((first.alarm(), second.view())).await.err(),
+                _ => node.transaction((first.view(), second.alarm())).await.err(),
+            };
+            let is_unknown = matches!(error, Some(TransactionError::OutcomeUnknown(_)));
+            assert!(is_unknown, "{case}: {error:?}");
+            pass(30).await;
+            let writer = if changes[0] == 1 { first } else { second };
+            assert_eq!(kind(writer.alarm().await), Unavailable, "{case}");
+
+            store.heal();
+            pass(15).await;
+            for (device, change) in devices.iter().zip(changes) {
+                let expected = (1 + change * committed, vec![7]);
+                assert_eq!(device.view().await, Ok(expected), "{case}");
+            }
+        }
     }
 }
 

@@ -124,7 +124,10 @@ pub(super) fn must_retry(entity: &Entity, error: &StoreError) -> bool {
 }
 
 /// Runs an operation that is safe to repeat, until the store answers or the activation has nothing left to lose.
-pub(super) async fn outlast<T, F: Future<Output = Result<T, StoreError>>>(
+pub(in crate::persistence::entity) async fn outlast<
+    T,
+    F: Future<Output = Result<T, StoreError>>,
+>(
     entity: &Entity,
     mut attempt: impl FnMut() -> F,
 ) -> Result<T, StoreError> {

@@ -5,7 +5,7 @@
 //!
 //! No part is logged before the commit, so an entity that does not learn the outcome raises its epoch
 //! and [reads its row](Part::find_outcome). It then either sees the commit, or has made it impossible
-//! for every participant.
+//! for every participant. An activation with memory repeats that read until the store returns.
 
 pub(super) mod join;
 mod part;
@@ -165,6 +165,19 @@ impl Part {
         }
     }
 
+    /// Returns `true` if the activation can continue after `error`, provided that its row is unchanged.
+    fn outlasts(&self, error: &StoreError) -> bool {
+        let has_memory = self.entity.patience.outlasts_outage();
+        self.is_fenced
+            || match error.kind() {
+                StoreErrorKind::Superseded => true,
+                StoreErrorKind::Unavailable => has_memory,
+                // A coordinator that only reads has the same stored state whatever the outcome.
+                StoreErrorKind::OutcomeUnknown => has_memory && self.prepared.is_none(),
+                _ => false,
+            }
+    }
+
     /// Tells the node of a commit, or finds out whether the activation survives a failure.
     async fn conclude(&mut self, resolution: Resolution) -> PartEnd {
         let entity = &*self.entity;
@@ -195,12 +208,7 @@ impl Part {
             Resolution::Failed(error) if error.is_refused_claim() => {
                 PartEnd::Aborted(AskFault::Store(error))
             }
-            Resolution::Failed(error)
-                if self.is_fenced
-                    || error.kind() == StoreErrorKind::Superseded
-                    || (error.kind() == StoreErrorKind::Unavailable
-                        && entity.patience.outlasts_outage()) =>
-            {
+            Resolution::Failed(error) if self.outlasts(&error) => {
                 let fault = AskFault::Store(entity.named(&error));
                 // The store does not say which of the grains is stale, so each finds out for itself.
                 let is_current = match self.as_read().filter(|_| self.prepared.is_none()) {

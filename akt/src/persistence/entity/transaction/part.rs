@@ -17,14 +17,34 @@ use super::{LocalPart, Part, Prepared, Resolution};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::limits::TRANSACTION_READ_CHECKS;
 use crate::base::rng::Rng;
+use crate::persistence::entity::Entity;
+use crate::persistence::entity::driver::outage::outlast;
 use crate::persistence::entity::driver::writes::{WriteNotice, complete, no_key, write_as_owner};
 use crate::persistence::entity::proto::{Epoch, Found, ReminderChanges, is_error, write_size};
 use crate::persistence::journal::superseded;
-use crate::persistence::store::{EntityId, LogSync, Write, WriteOutcome, bounded};
+use crate::persistence::store::{EntityId, Loaded, LogSync, Write, WriteOutcome, bounded};
 use crate::persistence::unchanged;
 
 pub(crate) fn conflict() -> StoreError {
     superseded("a grain of the transaction has been loaded again or repaired")
+}
+
+/// Loads the row and so raises its epoch, after which a write in flight can no longer be applied.
+/// Returns `None` if the row is gone, or if the entity may have a new owner, which a former one must not fence.
+async fn fence(entity: &Entity) -> Result<Option<Loaded>, StoreError> {
+    // A load that loses its reply looks like one of another node. So a read, which is safe to repeat, goes first.
+    if entity.patience.outlasts_outage() {
+        let store = &*entity.journal.connect().await?.store;
+        let row = bounded(store.read(&entity.id)).await?;
+        let expected = entity.core().row().empty_write(entity.id.clone());
+        if row.is_none_or(|row| row.epoch != expected.epoch) {
+            return Ok(None);
+        }
+    }
+    if entity.is_exclusive() == Some(false) || entity.has_ended() {
+        return Ok(None);
+    }
+    entity.load_row().await
 }
 
 impl Part {
@@ -155,7 +175,7 @@ impl Part {
             reminders: ReminderChanges::of(&submission.write),
             is_unchanged,
         });
-        if self.holds_messages() || self.earlier.is_some() {
+        if self.holds_messages() || self.earlier.is_some() || entity.patience.outlasts_outage() {
             self.mark(&mut submission.write);
         }
         Ok(*submission.write)
@@ -202,13 +222,10 @@ impl Part {
         if entity.core().is_part_written(self.step) {
             return Ok(());
         }
-        // A former owner must not fence the new one.
-        let is_owner = entity.is_exclusive() != Some(false) && !entity.has_ended();
-        if entity.core().mark().is_none() || !is_owner {
+        if entity.core().mark().is_none() {
             return Err(error);
         }
-        // This raises the epoch, so the write can no longer be applied afterwards.
-        let Ok(Some(loaded)) = entity.load_row().await else {
+        let Ok(Some(loaded)) = Box::pin(outlast(entity, || fence(entity))).await else {
             return Err(error);
         };
         let found = entity
