@@ -348,8 +348,8 @@ impl<G: Grain> GrainKind<G> {
         self
     }
 
-    /// Lets any code subscribe a grain's `ctx.this()` to a topic, by declaring that the start hook makes each such
-    /// subscription again, for example from a stored field. This replaces `transient_subscriptions`.
+    /// Lets any code subscribe a grain's `ctx.this()` to a topic or a group router, by declaring that the start hook
+    /// makes each such subscription again, for example from a stored field. This replaces `transient_subscriptions`.
     ///
     /// By default, only a start hook can subscribe it, because a move or a crash ends the subscription.
     pub fn resubscribes_on_start(mut self) -> Self {

@@ -1,7 +1,7 @@
 //! Grains that put `ctx.this()` in a topic or a group router.
 
 use akt::grain::GrainKind;
-use akt::pattern::router::Router;
+use akt::pattern::router::{Router, RouterError};
 use akt::pattern::topic::TopicError;
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
@@ -46,12 +46,19 @@ impl Listener {
 
 /// Starts the first of two nodes, and activates every listener.
 fn listeners(log: &Log) -> Simulation {
+    listeners_with(log, std::convert::identity)
+}
+
+fn listeners_with(
+    log: &Log,
+    options: fn(GrainKind<Listener>) -> GrainKind<Listener>,
+) -> Simulation {
     let log = log.clone();
     let mut sim = Simulation::new(seed(), 2, move |_, node| {
         let log = log.clone();
         node.seeds(["10.0.0.1:7000"])
             .system(|system| system.max_topics(1).max_topic_subscribers(KEYS as usize))
-            .grain_kind(GrainKind::new(move |_| Listener(log.clone())))
+            .grain_kind(options(GrainKind::new(move |_| Listener(log.clone()))))
     });
     sim.start(0);
     sim.run_on(0, |node| async move {
@@ -156,8 +163,28 @@ fn passivated_subscriber_moves_without_a_second_copy() {
 }
 
 #[test]
+fn group_router_refuses_only_a_grain_that_a_move_would_remove() {
+    type Options = fn(GrainKind<Listener>) -> GrainKind<Listener>;
+    let cases: [(Options, bool); 3] = [
+        (std::convert::identity, true),
+        (GrainKind::resubscribes_on_start, false),
+        (GrainKind::transient_subscriptions, false),
+    ];
+    for (options, expected) in cases {
+        let mut sim = listeners_with(&Log::default(), options);
+        let is_refused = sim.run_on(0, |node| async move {
+            let group = Router::<Listener, _>::group(node.system()).build();
+            assert!(group.add(&node.grain::<Listener>(1)).unwrap());
+            let this = node.grain::<Listener>(0).this().await.unwrap();
+            matches!(group.add(&this), Err(RouterError::OutsideStartHook(_)))
+        });
+        assert_eq!(is_refused, expected);
+    }
+}
+
+#[test]
 fn group_router_keeps_a_passivated_grain() {
-    let mut sim = listeners(&Log::default());
+    let mut sim = listeners_with(&Log::default(), GrainKind::resubscribes_on_start);
     let group = sim.run_on(0, |node| async move {
         let group = Router::<Listener, _>::group(node.system()).build();
         let this = node.grain::<Listener>(0).this().await.unwrap();
@@ -178,7 +205,7 @@ fn group_router_keeps_a_passivated_grain() {
 
 #[test]
 fn full_group_router_refuses_a_routee_and_keeps_a_passivated_grain() {
-    let mut sim = listeners(&Log::default());
+    let mut sim = listeners_with(&Log::default(), GrainKind::resubscribes_on_start);
     let group = sim.run_on(0, |node| async move {
         let group = Router::<Listener, _>::group(node.system()).build();
         let this = node.grain::<Listener>(0).this().await.unwrap();

@@ -26,7 +26,7 @@ use crate::wire::KeyBytes;
 /// What a kind has declared about the subscriptions of `ctx.this()`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Subscribing {
-    /// Only a start hook subscribes to topics, so the next activation does so too.
+    /// Only a start hook subscribes, so the next activation does so too.
     InStartHook,
     /// Any code subscribes, and a start hook makes those subscriptions again.
     AgainOnStart,

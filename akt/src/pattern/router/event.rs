@@ -122,6 +122,13 @@ pub enum RouterError {
     /// The routee limit would be exceeded.
     #[error("too many routees (limit {0}); use fewer routees or several routers")]
     TooMany(usize),
+    /// The `ctx.this()` of the grain at this path was added to a group outside its start hook, so nothing is known to
+    /// add it again after a move or a crash.
+    #[error(
+        "a move or a crash would remove `{0}` from this group; add it in `#[on(start)]`, or add `node.grain(key)` \
+         instead, or register the kind with `resubscribes_on_start` or `transient_subscriptions`"
+    )]
+    OutsideStartHook(String),
     /// The router has stopped, or is about to.
     #[error("the router has stopped; create a new one")]
     Stopped,
@@ -133,7 +140,7 @@ impl RouterError {
     pub fn is_transient(&self) -> bool {
         match self {
             Self::Spawn(error) => error.is_transient(),
-            Self::TooMany(_) | Self::Stopped => false,
+            Self::TooMany(_) | Self::OutsideStartHook(_) | Self::Stopped => false,
         }
     }
 }

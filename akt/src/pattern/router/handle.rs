@@ -130,7 +130,8 @@ impl<A: Actor> Router<A, Group> {
     ///
     /// # Errors
     ///
-    /// Fails if the group already has 1024 routees or has stopped.
+    /// Fails if the group already has 1024 routees or has stopped, or if a grain's `ctx.this()` is added
+    /// [outside its start hook](RouterError::OutsideStartHook).
     pub fn add(&self, routee: &A::Ref) -> Result<bool, RouterError> {
         let actor = routee.as_actor_ref();
         if self.core.tables.load().closed {
@@ -139,9 +140,13 @@ impl<A: Actor> Router<A, Group> {
         let seed = self.core.place_of(actor);
         let new = Arc::new(Routee::new(actor.clone(), seed));
         let key = new.key();
+        let would_be_lost = actor.cannot_subscribe_again();
         let (added, retired) = self.core.tables.change(|routees| {
             if routees.iter().any(|routee| routee.key() == key) {
                 return Ok(false);
+            }
+            if would_be_lost {
+                return Err(RouterError::OutsideStartHook(new.path().to_string()));
             }
             if routees.len() >= ROUTER_ROUTEES {
                 return Err(RouterError::TooMany(ROUTER_ROUTEES));
