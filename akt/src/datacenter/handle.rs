@@ -9,7 +9,8 @@ use futures_core::future::BoxFuture;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 
-use crate::actor::{AskFault, RemoteFacet, SendFault};
+use crate::actor::call::request_attempt::RequestLink;
+use crate::actor::{ActorRef, AskFault, RemoteFacet, SendFault, TypedRef};
 use crate::base::join::join_all;
 use crate::base::{limits, time};
 use crate::datacenter::driver::{Driver, POLL_INTERVAL};
@@ -23,6 +24,7 @@ use crate::system::ActorSystem;
 #[derive(Clone)]
 pub struct Datacenters {
     driver: Arc<Driver>,
+    request: RequestLink,
 }
 
 /// One datacenter, which may be the local one. Returned by [`Datacenters::get`].
@@ -30,6 +32,7 @@ pub struct Datacenters {
 pub struct Datacenter {
     driver: Arc<Driver>,
     name: Arc<str>,
+    request: RequestLink,
 }
 
 impl Datacenters {
@@ -40,13 +43,17 @@ impl Datacenters {
         Box::pin(async {
             Ok(Self {
                 driver: Driver::start(config, grains).await?,
+                request: RequestLink::default(),
             })
         })
     }
 
     /// Returns the datacenters of the node that runs `system`, for example in a handler.
     pub fn of(system: &ActorSystem) -> Option<Self> {
-        Driver::of(system).map(|driver| Self { driver })
+        Driver::of(system).map(|driver| Self {
+            driver,
+            request: system.request_link(),
+        })
     }
 
     /// Returns the datacenter with this name. This does no I/O. If the name is unknown or not
@@ -56,6 +63,7 @@ impl Datacenters {
         Datacenter {
             driver: Arc::clone(&self.driver),
             name: name.into(),
+            request: self.request.for_reference(),
         }
     }
 
@@ -160,7 +168,9 @@ impl Datacenter {
     /// Returns a reference to a grain in this datacenter. A kind that has a
     /// [home](crate::grain::GrainKind::home) is always called there instead.
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
-        self.driver.links.grain::<G>(&self.name, key)
+        let grain = self.driver.links.grain::<G>(&self.name, key);
+        let actor = grain.as_actor_ref().clone();
+        TypedRef::from_actor_ref(actor.linked_to(self.request.clone()))
     }
 
     /// Spawns an actor in this datacenter, if it is active.
@@ -177,11 +187,12 @@ impl Datacenter {
         path: &str,
     ) -> Result<A::Ref, OperationError> {
         if self.is_local() {
-            return self.driver.grains.lookup::<A>(path).await;
+            let grains = self.driver.grains.linked_to(self.request.clone());
+            return grains.lookup::<A>(path).await;
         }
-        let actor = self.driver.links.named(&self.name, path);
+        let actor: ActorRef<A::Protocol> = self.driver.links.named(&self.name, path);
         if check(&actor).await? {
-            Ok(A::reference(actor))
+            Ok(A::reference(actor.linked_to(self.request.for_reference())))
         } else {
             Err(OperationError::NoSuchActor)
         }

@@ -119,6 +119,13 @@ impl Grains {
         })
     }
 
+    /// Returns a handle whose lookups are linked to `request`.
+    #[cfg(feature = "datacenter")]
+    pub(crate) fn linked_to(&self, request: RequestLink) -> Self {
+        let service = Arc::clone(&self.service);
+        Self { service, request }
+    }
+
     /// Describes where a grain is placed in this node's view, and why. Does not activate it.
     ///
     /// # Errors
