@@ -5,7 +5,8 @@
 //! with that ID reads only one page. Each start replaces the ID, because the grains that are stored under one
 //! function were not checked with an earlier one.
 //!
-//! No start can see the keys that older nodes store later, so a running node also reads all keys slowly, and warns.
+//! No start can see the keys that another build of the program stores later, so a running node also reads all keys
+//! slowly, and warns.
 //! A start that accepts the kind reads only one page. Its node reads the others without pauses, and records their homes.
 
 use std::collections::{BTreeMap, BTreeSet};
