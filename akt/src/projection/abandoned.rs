@@ -2,8 +2,9 @@
 //!
 //! A rollback or another program may still need the events of such a projection, so its record stays until an operator
 //! removes it. But it would keep deleted events in the store forever. So a check notes the time in the record, and
-//! any runner clears that note. If the note outlasts [`RETENTION`] and an unread event has been deleted, the check
-//! moves the offsets to the end, and halts the projection, so that it does not continue unnoticed with a gap.
+//! any runner clears that note. If the note outlasts [`RETENTION`], the check moves each offset past the deleted
+//! events that directly follow it, and halts the projection, so that it does not continue unnoticed with a gap.
+//! An offset never passes an event that has not been deleted, because the projection could not read it later.
 
 use std::time::Duration;
 
@@ -23,8 +24,8 @@ const RETENTION: Duration = Duration::from_secs(30 * 24 * 3600);
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(3600);
 
-const SKIPPED: &str = "no member ran the projection for 30 days, so its unread events were skipped to let \
-    the deleted ones leave the store; force a rebuild, or resume it without those events";
+const SKIPPED: &str = "no member ran the projection for 30 days, so deleted events that it had not read were \
+    skipped to let them leave the store; force a rebuild, or resume it without those events";
 
 /// Gives the nodes that run other projections time to start.
 const START_DELAY: Duration = Duration::from_secs(600);
@@ -91,8 +92,12 @@ async fn limit_retention(
         return Ok(());
     }
 
-    // Unless an unread event has been deleted, skipping would free nothing.
-    let skips = since.is_some() && history::has_expired(store, &record.kind, &unread).await?;
+    let expired = if since.is_some() {
+        history::expired_prefixes(store, &record.kind, &unread).await?
+    } else {
+        Vec::new()
+    };
+    let skips = !expired.is_empty();
     record.control.abandoned_since = Some(now);
     if skips {
         record.control.mode = Mode::Halted;
@@ -114,7 +119,7 @@ async fn limit_retention(
 
     // The halt is stored first, so that no runner can continue after the gap.
     record.version += 1;
-    let skip = ProjectionChange::Advance(unread);
+    let skip = ProjectionChange::Advance(expired);
     if record.save(store, skip, Vec::new()).await? == SaveOutcome::Committed {
         tracing::warn!(projection = ?record.name, "{SKIPPED}");
         purge(store, &record.kind).await?;
@@ -131,7 +136,7 @@ fn report(cluster: &Cluster, records: &[Record]) {
                 projection = ?record.name,
                 kind = ?record.kind,
                 "no member runs this stored projection, and it keeps its unread events from being \
-                 deleted for up to 30 days; if it was renamed or retired, `remove` it"
+                 deleted; if it was renamed or retired, `remove` it"
             );
         }
     }

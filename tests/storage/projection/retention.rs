@@ -195,6 +195,26 @@ async fn dropped_projection_misses_no_event_because_of_an_earlier_deletion() {
     assert_eq!(seen.of("a"), [3, 34]);
 }
 
+#[tokio::test(start_paused = true)]
+async fn dropped_projection_skips_only_deleted_events() {
+    let seen = Seen::default();
+    let store = MemoryStore::new();
+    run_with_projection(&store, 0, seen.projection()).await;
+    assert_eq!(run_without_projection(&store, 1).await, 1);
+    let node = on_day(&store, 32).start().await.unwrap();
+    deposit(&node, "a", [32]).await;
+    pass(secs(800)).await;
+    node.shutdown().await;
+
+    let node = on_day(&store, 33).projection(seen.projection());
+    let node = node.start().await.unwrap();
+    let projection = node.projection("p");
+    assert_eq!(projection.status().await.unwrap().state, State::Halted);
+    projection.resume().await.unwrap();
+    caught_up(&projection).await;
+    assert_eq!(seen.of("a"), [32]);
+}
+
 /// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
 #[tokio::test(start_paused = true)]
 async fn golden_file_of_a_dropped_projection_loads() {
