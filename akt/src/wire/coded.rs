@@ -499,6 +499,17 @@ pub(super) fn incomparable<T>(codec: &str) -> CodecError {
     reason.into()
 }
 
+/// The refusal of a `T` whose fields are hidden by both serde and `Debug`.
+#[cold]
+pub(super) fn partly_shown<T>(codec: &str) -> CodecError {
+    let name = core::any::type_name::<T>();
+    let reason = format!(
+        "akt cannot tell whether the {codec} codec writes all of this `{name}`, because it uses `flatten` and its \
+         `Debug` omits fields with `..`; show every field, or convert it to a `#[message]` type without a codec"
+    );
+    reason.into()
+}
+
 #[cold]
 fn unreadable(type_name: &str, codec: &str, error: &CodecError) -> CodecError {
     format!("the {codec} codec cannot read this `{type_name}` back: {error}").into()

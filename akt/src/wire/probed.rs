@@ -5,14 +5,15 @@
 
 use core::fmt::Debug;
 use core::marker::PhantomData;
+use std::collections::BTreeSet;
 
 use crate::wire::adapter::Condition;
 use crate::wire::check::without_checks;
 use crate::wire::coded::{
-    FieldType, MadeUp, TypeCheck, UnwrittenField, changed, incomparable, unwritten,
+    FieldType, MadeUp, TypeCheck, UnwrittenField, changed, incomparable, partly_shown, unwritten,
 };
 use crate::wire::contents::secret_fields;
-use crate::wire::document::Structure;
+use crate::wire::document::{Document, Structure};
 use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
 
 /// The type has neither `PartialEq` nor `Debug`.
@@ -68,6 +69,7 @@ impl<T> Compares<T> for ComparedBy<BY_NOTHING> {}
 
 impl<T: Debug> Compares<T> for ComparedBy<BY_BLANKS> {
     const COUNT_BLANKS: Option<fn(&T) -> usize> = Some(count_blanks::<T>);
+    const SHOW: Option<fn(&T) -> String> = Some(show::<T>);
 }
 
 impl<T: Debug> Compares<T> for ComparedBy<BY_DEBUG> {
@@ -109,16 +111,25 @@ fn count_blanks<T: Debug>(value: &T) -> usize {
         .sum()
 }
 
-/// Returns each occurrence of a field in the output of `{:#?}`, without its name. serde may spell the name in
-/// another case.
+/// Returns a field's name without its case and separators, which serde may change.
+fn letters(name: &str) -> String {
+    let mut letters = name.to_lowercase();
+    letters.retain(char::is_alphanumeric);
+    letters
+}
+
+fn indent(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+/// Returns each occurrence of a field in the output of `{:#?}`, without its name.
 fn shown_field(shown: &str, name: &str) -> Vec<String> {
-    let letters = |name: &str| name.to_lowercase().replace(['_', '-'], "");
-    let indent = |line: &str| line.len() - line.trim_start().len();
     let name = letters(name);
     let mut found = Vec::new();
     let mut lines = shown.lines().peekable();
     while let Some(line) = lines.next() {
         if let Some((label, start)) = line.trim_start().split_once(": ")
+            && !label.starts_with('"')
             && letters(label) == name
         {
             let rest = core::iter::from_fn(|| lines.next_if(|next| indent(next) > indent(line)));
@@ -132,16 +143,86 @@ fn shown_field(shown: &str, name: &str) -> Vec<String> {
     found
 }
 
-/// Returns `true` if a field that is shown in this way is not redacted, although no sample has changed it.
-fn is_unredacted(shown: &str, field_type: FieldType) -> bool {
-    let is_variant = || {
-        let name = shown.trim_start_matches(": ").trim_end_matches(',');
-        name.starts_with(char::is_uppercase)
-            && name.contains(char::is_lowercase)
-            && name.chars().all(char::is_alphanumeric)
-    };
-    BLANKS.iter().any(|blank| shown.contains(blank))
-        || (field_type == FieldType::MaybeEnum && is_variant())
+/// Returns `true` if a field is shown as nothing but a usual default, or as a newtype of one. Anything else may be
+/// a redaction, even a word that looks like an enum's variant.
+fn is_unredacted(shown: &str) -> bool {
+    let value = shown.trim_start_matches(": ").trim_end_matches(',');
+    let value = value.split_once('(').map_or(value, |(_, inner)| inner);
+    ["\"\"", "None", "[]", "{}", "false", "0", "0.0"].contains(&value)
+}
+
+/// Returns `true` if the output of `{:#?}` says that it leaves out fields. A lock says so, but shows its data.
+fn omits_fields(shown: &str) -> bool {
+    let mut previous = "";
+    shown.lines().any(|line| {
+        let line = line.trim_start().trim_end_matches(',');
+        let is_lock = previous.starts_with("poisoned: ");
+        previous = line;
+        (line == ".." && !is_lock) || line.ends_with("{ .. }") || line.ends_with("(..)")
+    })
+}
+
+fn collect_names(document: &Document, names: &mut BTreeSet<String>) {
+    match document {
+        Document::Fields(members) => {
+            for member in members {
+                names.insert(letters(&member.name));
+                collect_names(&member.value, names);
+            }
+        }
+        Document::List(elements) => {
+            for element in elements {
+                collect_names(element, names);
+            }
+        }
+        Document::Leaf(_) => {}
+    }
+}
+
+/// Returns the lines in the output of `{:#?}` whose nearest field has none of the `written` names.
+fn unwritten_lines(shown: &str, written: &BTreeSet<String>) -> Vec<String> {
+    // Holds the indentation of each enclosing field, and whether that field is written.
+    let mut enclosing: Vec<(usize, bool)> = Vec::new();
+    let mut found = Vec::new();
+    for line in shown.lines() {
+        enclosing.retain(|(outer, _)| *outer < indent(line));
+        if let Some((label, _)) = line.split_once(": ")
+            && label.matches('"').count().is_multiple_of(2)
+        {
+            enclosing.push((indent(line), written.contains(&letters(label))));
+        }
+        if enclosing.last().is_some_and(|(_, is_written)| !is_written) {
+            found.push(line.to_owned());
+        }
+    }
+    // Two copies of a hash table show their entries in different orders.
+    found.sort_unstable();
+    found
+}
+
+/// Fails if `Debug` shows that a value with a `flatten` field loses a part, or admits that it omits fields. serde
+/// names no such field, so no sample can show that `PartialEq` covers it.
+fn check_flattened<T, C: MessageCodec<T>>(
+    value: &T,
+    encoded: &[u8],
+    show: fn(&T) -> String,
+    read_back: impl Fn() -> Option<T>,
+) -> Result<(), CodecError> {
+    if omits_fields(&show(value)) {
+        return Err(partly_shown::<T>(C::NAME));
+    }
+
+    // The written fields are left out, because `Debug` may show what is no part of a value, such as a decimal's scale.
+    let mut written = BTreeSet::new();
+    if let Some(document) = C::STRUCTURE.and_then(|structure| (structure.parse)(encoded)) {
+        collect_names(&document, &mut written);
+    }
+    let lines = |value: &T| unwritten_lines(&show(value), &written);
+    let same = |one: &T, other: &T| lines(one) == lines(other);
+    if differs_by(same, value, read_back) {
+        return Err(changed::<T>(C::NAME));
+    }
+    Ok(())
 }
 
 fn differs_by<T>(
@@ -175,8 +256,7 @@ fn check_unset<T, C: MessageCodec<T>, By: Compares<T>>(
     if By::EQUAL.is_some_and(|equal| covers_field(&equal)) {
         return Ok(());
     }
-    let field_type = C::field_type(value, field);
-    if field_type == FieldType::Empty {
+    if C::field_type(value, field) == FieldType::Empty {
         return Ok(());
     }
     let Some(((show, shown_alike), copy)) = By::SHOW.zip(By::SHOWN_ALIKE).zip(read_back()) else {
@@ -186,7 +266,7 @@ fn check_unset<T, C: MessageCodec<T>, By: Compares<T>>(
     // `Debug` also shows the caches that serde skips, so the field alone is compared if its name is found.
     let shown = |value: &T| shown_field(&show(value), field.name);
     let unset = shown(&copy);
-    let is_revealed = !unset.is_empty() && unset.iter().all(|it| is_unredacted(it, field_type));
+    let is_revealed = !unset.is_empty() && unset.iter().all(|it| is_unredacted(it));
     let is_set = if is_revealed || covers_field(&|one, other| shown(one) == shown(other)) {
         shown(value) != unset
     } else if covers_field(&shown_alike) {
@@ -296,6 +376,11 @@ where
         }
         if BY == BY_NOTHING && (found.has_flattened || !HAS_SCHEMA) {
             return Err(incomparable::<T>(C::NAME));
+        }
+        if found.has_flattened
+            && let Some(show) = <ComparedBy<BY> as Compares<T>>::SHOW
+        {
+            check_flattened::<T, C>(value, encoded, show, read_back)?;
         }
         let differs = BY == BY_DEBUG && ComparedBy::<BY>::differs(value, read_back);
         if differs || ComparedBy::<BY>::is_blanked(value, read_back) {

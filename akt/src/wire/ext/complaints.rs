@@ -14,6 +14,8 @@ pub(super) struct Complaints {
     pub(super) duplicates: Vec<&'static str>,
     /// What was expected in place of the input, such as `struct Login`.
     pub(super) expected: Vec<String>,
+    /// A struct with `deny_unknown_fields` has refused an index after its last field.
+    pub(super) is_past_end: bool,
 }
 
 thread_local! {
@@ -64,6 +66,12 @@ impl de::Error for Error {
 
     fn invalid_type(_: Unexpected<'_>, expected: &dyn Expected) -> Self {
         Self::recorded(|complaints| complaints.expected.push(expected.to_string()))
+    }
+
+    fn invalid_value(_: Unexpected<'_>, expected: &dyn Expected) -> Self {
+        Self::recorded(|complaints| {
+            complaints.is_past_end |= expected.to_string().starts_with("field index");
+        })
     }
 
     fn invalid_length(_: usize, expected: &dyn Expected) -> Self {

@@ -23,6 +23,12 @@ const MAX_SITES: usize = 1024;
 /// Ends the search if a hand-written `Deserialize` reports a duplicate for every index.
 const MAX_FIELDS: u64 = 1024;
 
+/// Ends the search in a type that accepts no index, or that never shows where its fields end.
+const MAX_NAMELESS: u8 = 8;
+
+/// Stands for the name of a field that accepts no sample. serde names only a field that it has read.
+const UNNAMED: &str = "<unnamed field>";
+
 /// Identifies the structs in a value that serde writes in the same way and at the same place.
 pub(super) type SiteId = u64;
 
@@ -116,10 +122,17 @@ impl Site {
             let mut inputs = inputs.iter();
             inputs.any(|input| is_accepted(name, input, 1) && !is_accepted(name, input, 2))
         };
-        let mut names = self.names_by_index(&inputs, reread);
+        let (mut names, unnamed) = self.names_by_index(&inputs, reread);
         names.sort_unstable();
         names.dedup();
+        // A field that `skip_serializing_if` has left out may accept no sample either. The tag has no index.
+        let unreported = self.written.iter().filter(|name| !names.contains(*name));
+        let has_unnamed =
+            unnamed > 0 && unnamed + usize::from(self.tag.is_some()) > unreported.count();
         names.retain(|name| !self.written.contains(name) && is_field(*name));
+        if has_unnamed {
+            names.push(UNNAMED);
+        }
         if !names.is_empty() && !self.is_read_by_owner(reread) {
             names.clear();
         }
@@ -130,13 +143,16 @@ impl Site {
         names
     }
 
-    /// Returns the names that serde reports for the indexes. A field that accepts none of the inputs looks like an
-    /// index past the end of a struct with `deny_unknown_fields`, so the search ends at the second such index.
-    fn names_by_index(&self, inputs: &[Value], reread: Reread<'_>) -> Vec<&'static str> {
+    /// Returns the names that serde reports for the indexes, and the number of fields that accept none of the inputs.
+    /// A type that accepts no index also refuses every input, so such fields count only if the last index is found.
+    fn names_by_index(&self, inputs: &[Value], reread: Reread<'_>) -> (Vec<&'static str>, usize) {
         let mut names = Vec::new();
         let mut nameless = 0;
+        let mut refusing = 0;
+        let mut unnamed = 0;
         for index in 0..MAX_FIELDS {
             let known = names.len();
+            let mut is_refusing = true;
             for input in inputs {
                 let mut is_read = false;
                 let complaints = Complaints::during(|| {
@@ -145,19 +161,27 @@ impl Site {
                 let duplicates = &complaints.duplicates;
                 let is_ignored = is_read && duplicates.is_empty() && complaints.expected.is_empty();
                 if is_ignored {
-                    return names;
+                    return (names, refusing);
+                }
+                // The search continues, because this may be the end of another variant of an untagged enum.
+                if is_read || complaints.is_past_end {
+                    is_refusing = false;
+                    unnamed = refusing;
                 }
                 names.extend_from_slice(duplicates);
                 if duplicates.iter().any(|name| self.written.contains(name)) {
                     break;
                 }
             }
-            nameless += u8::from(names.len() == known);
-            if nameless == 2 {
+            if names.len() == known {
+                nameless += 1;
+                refusing += usize::from(is_refusing);
+            }
+            if nameless == MAX_NAMELESS {
                 break;
             }
         }
-        names
+        (names, unnamed)
     }
 
     /// A type that is read through another one may accept more than it contains. serde names the type that it

@@ -13,6 +13,7 @@ use crate::http::fixtures::{bare, member};
 
 const CHANGED: Option<&str> = Some("would change");
 const UNWRITTEN: Option<&str> = Some("never writes `secret`");
+const UNNAMED: Option<&str> = Some("never writes `<unnamed field>`");
 
 fn new_id() -> u64 {
     static NEXT: AtomicU64 = AtomicU64::new(1);
@@ -100,6 +101,19 @@ pub enum Method {
         secret: Redacted,
     },
     Inner(Named),
+    Bearer {
+        #[serde(default, skip_serializing)]
+        secret: Token,
+    },
+    Masked {
+        #[serde(default, skip_serializing)]
+        secret: Masked,
+    },
+    /// Its field reads no sample, but is written if it is set.
+    Optional {
+        #[serde(default, skip_serializing_if = "Span::is_empty")]
+        span: Span,
+    },
     Nested {
         access: Access,
     },
@@ -197,6 +211,47 @@ impl Debug for Token {
     }
 }
 
+/// Its `Debug` looks like that of a variant.
+#[derive(Default, PartialEq, Deserialize)]
+pub struct Masked(String);
+
+impl Debug for Masked {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Redacted")
+    }
+}
+
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Span {
+    start: u8,
+    end: u8,
+}
+
+impl Span {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub struct Flat<T> {
+    #[serde(flatten)]
+    inner: T,
+}
+
+/// Its `Debug` admits that it omits the secret.
+#[derive(Serialize, Deserialize)]
+pub struct Partial {
+    #[serde(default, skip_serializing, rename = "secret")]
+    _secret: u8,
+}
+
+impl Debug for Partial {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Partial").finish_non_exhaustive()
+    }
+}
+
 /// Its `Debug` hides a secret that owns no memory.
 #[derive(Serialize, Deserialize)]
 pub struct Pin {
@@ -251,6 +306,9 @@ pub enum Case {
     Rank(#[message(codec = json)] Login<Rank<String>>),
     Token(#[message(codec = json)] ById<Login<Token>>),
     Pin(#[message(codec = json)] Pin),
+    Flat(#[message(codec = json)] ById<Flat<Login<Level>>>),
+    FlatMap(#[message(codec = cbor)] Flat<BTreeMap<String, String>>),
+    Partial(#[message(codec = json)] ById<Flat<Partial>>),
 }
 
 /// Its `PartialEq` covers only the first of two secrets.
@@ -320,6 +378,7 @@ fn cases() -> Vec<(Case, Option<&'static str>)> {
     ];
     cases.extend(hidden_cases());
     cases.extend(converted_cases());
+    cases.extend(flattened_cases());
     cases
 }
 
@@ -344,7 +403,17 @@ fn hidden_cases() -> Vec<(Case, Option<&'static str>)> {
         user: "sam".into(),
         secret: secret(),
     };
+    let bearer = Method::Bearer {
+        secret: Token("tea".into()),
+    };
+    let masked = Method::Masked {
+        secret: Masked("tea".into()),
+    };
+    let span = Span::default();
     vec![
+        (by_id(bearer), UNNAMED),
+        (by_id(masked), UNWRITTEN),
+        (by_id(Method::Optional { span }), None),
         (by_id(direct(secret())), UNWRITTEN),
         (by_id(inner), UNWRITTEN),
         (by_id(Method::Nested { access }), UNWRITTEN),
@@ -361,11 +430,27 @@ fn hidden_cases() -> Vec<(Case, Option<&'static str>)> {
 fn converted_cases() -> Vec<(Case, Option<&'static str>)> {
     let by_id = |rank| Case::RankById(ById(1, login(rank)));
     vec![
-        (Case::Rank(login(Rank::Guest)), None),
+        (Case::Rank(login(Rank::Guest)), UNWRITTEN),
         (Case::Rank(login(Rank::Admin(String::new()))), CHANGED),
-        (by_id(Rank::Guest), None),
-        (by_id(Rank::Admin(())), CHANGED),
+        (by_id(Rank::Guest), UNWRITTEN),
+        (by_id(Rank::Admin(())), UNWRITTEN),
         (Case::Token(ById(1, login(Token("tea".into())))), UNWRITTEN),
+    ]
+}
+
+/// Returns the cases in which only `Debug` names the fields.
+fn flattened_cases() -> Vec<(Case, Option<&'static str>)> {
+    fn flat<T>(inner: T) -> Flat<T> {
+        Flat { inner }
+    }
+    let by_id = |level| Case::Flat(ById(1, flat(login(level))));
+    let partial = Case::Partial(ById(1, flat(Partial { _secret: 7 })));
+    let notes = BTreeMap::from([("note".to_owned(), "Partial { .. }".to_owned())]);
+    vec![
+        (by_id(Level::High(1)), CHANGED),
+        (by_id(Level::Low), None),
+        (partial, Some("omits fields")),
+        (Case::FlatMap(flat(notes)), None),
     ]
 }
 
