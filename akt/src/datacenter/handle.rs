@@ -92,7 +92,7 @@ impl Datacenters {
 
     /// Spawns an actor in an active datacenter that matches the options of the returned builder.
     pub fn spawn<A: Spawnable>(&self, args: A::Args) -> DatacenterSpawn<A> {
-        DatacenterSpawn::new(Arc::clone(&self.driver), args)
+        DatacenterSpawn::new(Arc::clone(&self.driver), args, &self.request)
     }
 
     /// Looks up a cluster-wide name in the local datacenter, and then in all trusted ones. If
@@ -170,12 +170,12 @@ impl Datacenter {
     pub fn grain<G: Grain>(&self, key: G::Key) -> G::Ref {
         let grain = self.driver.links.grain::<G>(&self.name, key);
         let actor = grain.as_actor_ref().clone();
-        TypedRef::from_actor_ref(actor.linked_to(self.request.clone()))
+        TypedRef::from_actor_ref(actor.linked_to(self.request.for_reference()))
     }
 
     /// Spawns an actor in this datacenter, if it is active.
     pub fn spawn<A: Spawnable>(&self, args: A::Args) -> DatacenterSpawn<A> {
-        DatacenterSpawn::new(Arc::clone(&self.driver), args).datacenter(&*self.name)
+        DatacenterSpawn::new(Arc::clone(&self.driver), args, &self.request).datacenter(&*self.name)
     }
 
     /// Looks up an actor by its cluster-wide name. The reference follows the actor when it moves.
@@ -211,13 +211,13 @@ impl Datacenter {
         let mut lookups = FuturesUnordered::new();
         for addr in self.members().map_err(AskFault::from)? {
             if addr != remote.local_addr() {
-                lookups.push(remote.lookup::<A>(addr, name));
+                lookups.push(remote.lookup_for::<A>(self.request.for_reference(), addr, name));
             } else if let Some(actor) = remote
                 .system()
                 .find_any(name)
-                .and_then(|actor| actor.facet())
+                .and_then(|actor| actor.facet::<A::Protocol>())
             {
-                return Ok(A::reference(actor));
+                return Ok(A::reference(actor.linked_to(self.request.for_reference())));
             }
         }
         let mut failure = OperationError::NoSuchActor;

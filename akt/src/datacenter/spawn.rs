@@ -6,7 +6,8 @@ use std::sync::Arc;
 use futures_core::future::BoxFuture;
 use serde::{Deserialize, Serialize};
 
-use crate::actor::{AskFault, TypedRef};
+use crate::actor::call::request_attempt::RequestLink;
+use crate::actor::{ActorRef, AskFault, TypedRef};
 use crate::datacenter::driver::Driver;
 use crate::datacenter::{Record, State};
 use crate::grain::named::Order;
@@ -146,13 +147,15 @@ pub struct DatacenterSpawn<A: Spawnable> {
     driver: Arc<Driver>,
     filter: Filter,
     spawn: ClusterSpawn<A>,
+    request: RequestLink,
 }
 
 impl<A: Spawnable> DatacenterSpawn<A> {
-    pub(super) fn new(driver: Arc<Driver>, args: A::Args) -> Self {
+    pub(super) fn new(driver: Arc<Driver>, args: A::Args, request: &RequestLink) -> Self {
         Self {
             spawn: driver.grains.spawn(args),
             filter: Filter::default(),
+            request: request.for_reference(),
             driver,
         }
     }
@@ -216,17 +219,19 @@ impl<A: Spawnable> IntoFuture for DatacenterSpawn<A> {
             driver,
             filter,
             spawn,
+            request,
         } = self;
         Box::pin(async move {
             let order = spawn.order()?;
             let name = order.name.clone();
             let (datacenter, nodes) = driver.place(&filter, order).await?;
-            match name.filter(|_| datacenter != *driver.links.local) {
-                Some(name) => Ok(A::Ref::from_actor_ref(
-                    driver.links.named(&datacenter, &name),
-                )),
-                None => spawn.finish(&nodes).await,
-            }
+            let actor: ActorRef<A::Protocol> = match name {
+                Some(name) if datacenter != *driver.links.local => {
+                    driver.links.named(&datacenter, &name)
+                }
+                _ => spawn.finish(&nodes).await?.as_actor_ref().clone(),
+            };
+            Ok(A::Ref::from_actor_ref(actor.linked_to(request)))
         })
     }
 }

@@ -179,7 +179,9 @@ impl Guard {
         // The context has no deadline, because the tells of the route and of its handlers would inherit it.
         let mut context = request::message_context(&parts.headers, caller.clone());
         let mut calls = None;
-        if !parts.method.is_safe() {
+        if parts.method.is_safe() {
+            context = context.with_request(RequestScope::Safe);
+        } else {
             let keys = request::route_keys(&parts, &body, &caller)?.map(Arc::new);
             let log = Arc::new(AskLog::of_route());
             calls = Some(HandlerAsks::begin(Arc::clone(&log)));

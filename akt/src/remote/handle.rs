@@ -103,9 +103,22 @@ impl Remote {
     where
         A: RemoteFacet + ?Sized,
     {
+        self.lookup_for::<A>(RequestLink::current(), addr, name)
+    }
+
+    /// Like [`lookup`](Self::lookup), and links the reference to `request`.
+    pub(crate) fn lookup_for<'a, A>(
+        &'a self,
+        request: RequestLink,
+        addr: SocketAddr,
+        name: &'a str,
+    ) -> Lookup<'a, A::Ref>
+    where
+        A: RemoteFacet + ?Sized,
+    {
         Box::pin(async move {
             let found = self.find::<A::Protocol>(addr, name).await;
-            found.map(|actor| A::reference(actor.linked_to(RequestLink::current())))
+            found.map(|actor| A::reference(actor.linked_to(request)))
         })
     }
 

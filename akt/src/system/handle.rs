@@ -192,7 +192,7 @@ impl ActorSystem {
     /// Returns the event stream, which carries both system and application events.
     #[must_use]
     pub fn events(&self) -> EventStream {
-        self.core.events.clone()
+        self.core.events.linked_to(self.request.clone())
     }
 
     /// Subscribes to dead letters: messages that never reached a handler. The newest `capacity` are

@@ -1,6 +1,6 @@
 //! Repeated requests to hand-written routes, whose calls take effect once or are refused.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use akt::actor::AskFault;
@@ -9,7 +9,7 @@ use akt::prelude::*;
 use akt_tests::support::Wait;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
-use axum::routing::post;
+use axum::routing::{get, post};
 use futures_util::future::join_all;
 use serde_json::json;
 use tokio::runtime::Runtime;
@@ -180,6 +180,26 @@ impl Till {
     fn sales(&self) -> u32 {
         self.sales
     }
+
+    #[handler(message)]
+    fn on_sale(&mut self, _sale: Sale) {
+        self.sales += 1;
+    }
+}
+
+#[derive(Clone)]
+struct Sale;
+
+/// The reference that the latest attempt at the way `keep` has found.
+static KEPT: Mutex<Option<TillRef>> = Mutex::new(None);
+
+fn kept() -> TillRef {
+    KEPT.lock().unwrap().clone().unwrap()
+}
+
+async fn sell_at_kept_till() -> Result<Json<()>, Problem> {
+    kept().sell().await?;
+    Ok(Json(()))
 }
 
 /// Adds the items of the header `Items`, which stands for whatever differs between attempts. Item 0 is an outage.
@@ -225,6 +245,11 @@ async fn add(
         "local-tell" => basket.add_locally(1).tell()?,
         "till-tell" => system.find::<Till>("till").unwrap().sell().tell()?,
         "till" => system.find::<Till>("till").unwrap().sell().await?,
+        "keep" => {
+            *KEPT.lock().unwrap() = system.find::<Till>("till");
+            kept().tell_message(Sale).unwrap();
+            kept().sell().await?;
+        }
         "schedule" => {
             let period = Duration::from_millis(1);
             let scheduler = system.scheduler();
@@ -261,6 +286,10 @@ async fn in_task(system: ActorSystem, way: &str, name: String, item: u32) -> Res
             let till = system.find::<Till>("till").unwrap();
             tokio::spawn(async move { Ok(till.sell().await?) })
         }
+        "task-event" => tokio::spawn(async move {
+            system.events().publish(Sale);
+            Ok(())
+        }),
         "task-spawn" => tokio::spawn(async move {
             let porter = system.spawn(Porter).await.unwrap();
             Ok(porter.fill(basket).await?)
@@ -332,7 +361,9 @@ fn set_missing(server: &Server, name: &str, item: u32) {
 }
 
 fn serve(runtime: &Arc<Runtime>, node: &akt::Node) -> Server {
-    let api = Api::new(node.system()).route("/add/{way}/{name}", post(add));
+    let api = Api::new(node.system())
+        .route("/add/{way}/{name}", post(add))
+        .route("/sell", get(sell_at_kept_till));
     Server::start(runtime, node.system(), 0, api.public())
 }
 
@@ -477,6 +508,39 @@ fn retry_of_a_call_that_cannot_have_a_key_is_refused() {
         assert_eq!(post(None).status, 204, "{way}");
         assert_eq!(effects(), before + 2, "{way}");
     }
+}
+
+#[test]
+fn event_belongs_to_the_request_of_its_publisher() {
+    let (server, _node) = start();
+    let till = server.system.find::<Till>("till").unwrap();
+    let _subscription = server
+        .system
+        .events()
+        .subscribe_actor::<Sale>(till.recipient());
+    for (key, expected) in [("1", 1), ("1", 1), ("2", 2)] {
+        assert_eq!(send(&server, "task-event/a", "1", Some(key)).status, 204);
+        let sales = server.runtime.wait(async { till.sales().await });
+        assert_eq!(sales, Ok(expected), "{key}");
+    }
+}
+
+#[test]
+fn reference_of_a_refused_retry_serves_other_requests_and_subscriptions() {
+    let (server, _node) = start();
+    let sales = || server.runtime.wait(async { kept().sales().await }).unwrap();
+    for status in [204, 409] {
+        assert_eq!(send(&server, "keep/a", "1", Some("1")).status, status);
+    }
+    let before = sales();
+
+    assert_eq!(server.get("/sell").status, 204);
+    assert_eq!(sales(), before + 1);
+
+    let events = server.system.events();
+    let _subscription = events.subscribe_actor::<Sale>(kept().recipient());
+    events.publish(Sale);
+    assert_eq!(sales(), before + 2);
 }
 
 #[test]

@@ -34,7 +34,7 @@ impl AskLog {
     pub(crate) fn current() -> Option<Arc<Self>> {
         current::ask_log().or_else(|| match &*request_scope()? {
             RequestScope::Route { log, .. } => Some(Arc::clone(log)),
-            RequestScope::Relayed(_) => None,
+            RequestScope::Relayed(_) | RequestScope::Safe => None,
         })
     }
 

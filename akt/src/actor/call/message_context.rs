@@ -520,7 +520,7 @@ pub(crate) fn request_scope() -> Option<Arc<RequestScope>> {
 pub(crate) fn request_keys() -> Option<Arc<RequestKeys>> {
     match &*request_scope()? {
         RequestScope::Route { keys, .. } => keys.clone(),
-        RequestScope::Relayed(_) => None,
+        RequestScope::Relayed(_) | RequestScope::Safe => None,
     }
 }
 

@@ -33,6 +33,8 @@ pub(crate) enum RequestScope {
     },
     /// Other code makes them, which a retry of the request runs again.
     Relayed(RequestAttempt),
+    /// A route makes them for a safe method such as `GET`, so they belong to no other request that a handle is linked to.
+    Safe,
 }
 
 impl RequestScope {
@@ -40,6 +42,7 @@ impl RequestScope {
         match self {
             Self::Route { keys, .. } => Some(&keys.as_ref()?.attempt),
             Self::Relayed(attempt) => Some(attempt),
+            Self::Safe => None,
         }
     }
 }

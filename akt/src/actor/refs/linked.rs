@@ -34,7 +34,7 @@ impl<P: Protocol> ActorRef<P> {
     }
 
     /// Returns the real reference behind a linked one, and otherwise this one.
-    pub(super) fn unlinked(&self) -> &Self {
+    pub(crate) fn unlinked(&self) -> &Self {
         self.port().and_then(|port| port.linked()).unwrap_or(self)
     }
 }
@@ -55,6 +55,10 @@ impl<P: Protocol> RefTarget<P> for Linked<P> {
         P: Send + 'static,
     {
         Box::pin(async move {
+            // The target has already rejected this message once, so it must not get another tell.
+            if let Some(port) = self.actor.port() {
+                return self.request.around(port.deliver_waiting(message)).await;
+            }
             let sending = pin!(self.actor.send_waiting(message, false));
             self.request.around(sending).await
         })

@@ -31,6 +31,7 @@ trait Tell<M>: Send + Sync {
     fn subscribe_grain(&self) -> Option<Ended>;
     fn cannot_subscribe_again(&self) -> bool;
     fn reactivating(&self) -> Option<Arc<dyn Tell<M>>>;
+    fn without_link(&self) -> Arc<dyn Tell<M>>;
 }
 
 fn unwrapped<M, P: Accepts<M>>(message: P) -> M {
@@ -89,6 +90,10 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
         let target = slot.facet(base.home(), TypeId::of::<P>())?;
         Some(Arc::new(*target.downcast::<Self>().ok()?))
     }
+
+    fn without_link(&self) -> Arc<dyn Tell<M>> {
+        Arc::new(self.unlinked().clone())
+    }
 }
 
 impl<M: Send + 'static> Recipient<M> {
@@ -116,7 +121,15 @@ impl<M: Send + 'static> Recipient<M> {
     pub(crate) fn to_subscriber(&self) -> Self {
         match self.target.reactivating() {
             Some(target) => Self { target },
-            None => self.clone(),
+            None => self.clone().unlinked(),
+        }
+    }
+
+    /// Returns the recipient without its link to an HTTP request. A subscription needs that, because its messages
+    /// belong to their publisher.
+    pub(crate) fn unlinked(self) -> Self {
+        Self {
+            target: self.target.without_link(),
         }
     }
 

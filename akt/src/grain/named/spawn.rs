@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::host::HostActor;
 use super::{Directory, actor_kind};
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::{ActorPath, SpawnError, TypedRef, WireProtocol};
 use crate::base::join::join_all;
 use crate::base::{limits, time};
@@ -35,6 +36,7 @@ pub struct ClusterSpawn<A: Spawnable> {
     name: Option<String>,
     spec: NameSpec,
     placement: Placement,
+    request: RequestLink,
 }
 
 enum Spawner {
@@ -45,16 +47,17 @@ enum Spawner {
 impl Grains {
     /// Spawns an actor on a member that has [registered](crate::grain::GrainsBuilder::register_actor) its kind.
     pub fn spawn<A: Spawnable>(&self, args: A::Args) -> ClusterSpawn<A> {
-        ClusterSpawn::new(Spawner::Member(Arc::clone(&self.service.directory)), args)
+        let spawner = Spawner::Member(Arc::clone(&self.service.directory));
+        ClusterSpawn::new(spawner, args, self.request.for_reference())
     }
 }
 
 impl<A: Spawnable> ClusterSpawn<A> {
     pub(crate) fn from_client(members: Arc<Members>, args: A::Args) -> Self {
-        Self::new(Spawner::Client(members), args)
+        Self::new(Spawner::Client(members), args, RequestLink::current())
     }
 
-    fn new(spawner: Spawner, args: A::Args) -> Self {
+    fn new(spawner: Spawner, args: A::Args, request: RequestLink) -> Self {
         let spec = NameSpec {
             kind: A::Protocol::name().text.to_owned(),
             args: Bytes::new(),
@@ -68,6 +71,7 @@ impl<A: Spawnable> ClusterSpawn<A> {
             name: None,
             spec,
             placement: Placement::default(),
+            request,
         }
     }
 
@@ -168,7 +172,9 @@ impl<A: Spawnable> ClusterSpawn<A> {
             }
             Spawner::Client(members) => members.request_any(&Place(order)).await?,
         };
-        self.finish(&nodes).await
+        let request = self.request.clone();
+        let actor = self.finish(&nodes).await?.as_actor_ref().clone();
+        Ok(A::Ref::from_actor_ref(actor.linked_to(request)))
     }
 }
 

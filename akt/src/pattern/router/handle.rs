@@ -133,7 +133,8 @@ impl<A: Actor> Router<A, Group> {
     /// Fails if the group already has 1024 routees or has stopped, or if a grain's `ctx.this()` is added
     /// [outside its start hook](RouterError::OutsideStartHook).
     pub fn add(&self, routee: &A::Ref) -> Result<bool, RouterError> {
-        let actor = routee.as_actor_ref();
+        // A routee's messages belong to the request of their sender, and not to the one that added it.
+        let actor = routee.as_actor_ref().unlinked();
         if self.core.tables.load().closed {
             return Err(RouterError::Stopped);
         }

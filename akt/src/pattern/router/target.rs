@@ -12,6 +12,7 @@ use futures_util::future::BoxFuture;
 use smallvec::SmallVec;
 use tokio::sync::{Semaphore, watch};
 
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::message::{AnyMessage, take};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::{
@@ -75,7 +76,10 @@ impl<P: Protocol> Core<P> {
             waits: Turns::new(0),
             missed: AtomicU64::new(0),
             held: Arc::new(Semaphore::new(held)),
-            events: system.events().publisher(),
+            events: system
+                .events()
+                .linked_to(RequestLink::default())
+                .publisher(),
             ending: watch::Sender::new(None),
             ended: watch::Sender::new(false),
             is_pool,

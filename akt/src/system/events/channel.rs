@@ -249,6 +249,7 @@ impl<E: Clone + Send + Sync + 'static> Channel<E> {
         recipient: Recipient<E>,
         filter: Option<Filter<E>>,
     ) -> ActorSubscription {
+        let recipient = recipient.unlinked();
         let missed = Arc::new(AtomicU64::new(0));
         let ended = recipient.ended();
         let subscriber = recipient.key();

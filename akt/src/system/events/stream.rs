@@ -7,6 +7,7 @@ use std::sync::Arc;
 use dashmap::DashMap;
 
 use crate::actor::Recipient;
+use crate::actor::call::request_attempt::RequestLink;
 use crate::base::sync::wide::{AtomicBool, AtomicUsize, Ordering};
 use crate::dispatch::task;
 use crate::system::events::channel::{ActorSubscription, Channel};
@@ -46,6 +47,7 @@ use crate::system::events::subscription::{Subscribe, Subscription};
 #[derive(Clone)]
 pub struct EventStream {
     shared: Arc<Shared>,
+    request: RequestLink,
 }
 
 /// A type-erased channel.
@@ -82,7 +84,14 @@ impl EventStream {
                 closed: AtomicBool::new(false),
                 runtime,
             }),
+            request: RequestLink::default(),
         }
+    }
+
+    /// Returns a handle whose events belong to `request`.
+    pub(crate) fn linked_to(&self, request: RequestLink) -> Self {
+        let shared = Arc::clone(&self.shared);
+        Self { shared, request }
     }
 
     /// Subscribes to events of type `E`.
@@ -128,6 +137,7 @@ impl EventStream {
     /// [`Publisher`] avoids the lookup.
     pub fn publish<E: Clone + Send + Sync + 'static>(&self, event: E) {
         if let Some(channel) = self.known::<E>() {
+            let _request = self.request.enter();
             channel.publish(event);
         }
     }
@@ -151,6 +161,7 @@ impl EventStream {
     pub fn publisher<E: Clone + Send + Sync + 'static>(&self) -> Publisher<E> {
         Publisher {
             channel: self.channel(),
+            request: self.request.clone(),
         }
     }
 
@@ -207,6 +218,7 @@ impl fmt::Debug for EventStream {
 /// Publishes events of one type. Created by [`EventStream::publisher`]. Cheap to clone.
 pub struct Publisher<E> {
     channel: Arc<Channel<E>>,
+    request: RequestLink,
 }
 
 impl<E: Clone + Send + Sync + 'static> Publisher<E> {
@@ -220,6 +232,7 @@ impl<E: Clone + Send + Sync + 'static> Publisher<E> {
     /// Publishes an event to all subscribers of its type. Never waits.
     pub fn publish(&self, event: E) {
         if self.is_observed() {
+            let _request = self.request.enter();
             self.channel.publish(event);
         }
     }
@@ -227,7 +240,7 @@ impl<E: Clone + Send + Sync + 'static> Publisher<E> {
     /// Like [`publish`](Self::publish), but constructs the event only if there are subscribers.
     pub fn publish_with(&self, event: impl FnOnce() -> E) {
         if self.is_observed() {
-            self.channel.publish(event());
+            self.publish(event());
         }
     }
 }
@@ -236,6 +249,7 @@ impl<E> Clone for Publisher<E> {
     fn clone(&self) -> Self {
         Self {
             channel: Arc::clone(&self.channel),
+            request: self.request.clone(),
         }
     }
 }
