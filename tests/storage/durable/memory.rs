@@ -250,6 +250,26 @@ async fn outcome_of_a_transaction_is_found_once_the_store_returns() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn timer_of_a_transaction_outlasts_its_unknown_outcome() {
+    // The grain that only sets a timer is the coordinator, and then the voter.
+    for keys in [[1, 2], [2, 1]] {
+        let store = MemoryStore::new();
+        let hooks = OutageAtCommit(store.clone(), Fault::LostAck);
+        let node = overlapping(Wrapper::new(Arc::new(store.clone()), hooks));
+        let node = node.grain::<Device>().start().await.unwrap();
+        let [reader, writer] = keys.map(|key| node.grain::<Device>(key));
+        let calls = (reader.reading(7), writer.alarm());
+        assert!(node.transaction(calls).await.is_err());
+        pass(30).await;
+
+        store.heal();
+        pass(15).await;
+        assert_eq!(writer.view().await, Ok((1, vec![])), "{keys:?}");
+        assert_eq!(reader.view().await, Ok((1, vec![7])), "{keys:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn asks_are_answered_at_once_while_a_write_waits_and_tells_still_run() {
     let store = MemoryStore::new();
     let node = host(&store).await;

@@ -352,6 +352,29 @@ async fn failed_merged_write_can_be_retried() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn transaction_behind_an_unknown_outcome_does_not_wait_for_the_outage() {
+    for shop in SHOPS {
+        let market = Market::open(shop).await;
+        let inject = async {
+            elapse(COMMIT * 7 / 10).await;
+            market.store.inject(Fault::Unreachable);
+        };
+        let payments = tokio::time::timeout(secs(120), market.pay_in_order(&[1; 2]));
+        let (paid, ()) = tokio::join!(payments, inject);
+        assert!(paid.unwrap().iter().all(Result::is_err));
+        pass(30).await;
+        let second_payer = market.node.grain::<Till>(2);
+        let ask = tokio::time::timeout(secs(30), second_payer.add(1).into_future());
+        assert!(ask.await.unwrap().is_err());
+
+        market.store.heal();
+        pass(15).await;
+        market.assert_no_restart().await;
+        market.audit(0).await;
+    }
+}
+
 /// Merges events, snapshots and keys. The second node reads them, and repeats the transactions.
 async fn check_store(node: impl Fn() -> NodeBuilder) {
     for _ in 0..2 {

@@ -31,6 +31,8 @@ use super::proto::{Key, NewPart, PartEnd, ReminderChanges, dependent_abort};
 use crate::actor::call::origin::Origin;
 use crate::actor::step::StepNumber;
 use crate::actor::{AskFault, MessageContext, StoreError, StoreErrorKind};
+use crate::base::limits::OUTAGE_REPLY_WAIT;
+use crate::base::time;
 
 /// What the grain service needs from the call that began a part.
 pub(crate) struct Request {
@@ -112,6 +114,22 @@ impl LocalPart {
         let earlier = self.earlier.as_ref();
         Arc::ptr_eq(&self.entity, &other.entity)
             && earlier.is_some_and(|earlier| earlier.step == other.step)
+    }
+
+    /// Like [`Earlier::wait`], but fails during an outage, in which the coordinator would keep its callers waiting.
+    /// The grain raises its epoch after the outage, so the store would refuse this part's write anyway.
+    async fn wait_for_earlier(&self) -> Result<(), StoreError> {
+        let Some(earlier) = &self.earlier else {
+            return Ok(());
+        };
+        loop {
+            if let Some(result) = time::within(OUTAGE_REPLY_WAIT, earlier.wait()).await {
+                return result;
+            }
+            if let Some(error) = self.entity.patience.outage() {
+                return Err(error);
+            }
+        }
     }
 
     /// Lets the actor continue with its next transaction.

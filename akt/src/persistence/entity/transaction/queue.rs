@@ -10,6 +10,9 @@
 //!
 //! A store that refuses a group does not say for which write. Its transactions are then submitted one
 //! by one, so that a stale grain aborts only its own transaction and those that build on it.
+//!
+//! A transaction stops waiting once a grain that it builds on waits for the store to return. It is then
+//! aborted, unless a group has taken it.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,9 +57,7 @@ impl Transaction {
 
     async fn wait_for_earlier(&self) -> Result<(), StoreError> {
         for part in &self.parts {
-            if let Some(earlier) = &part.earlier {
-                earlier.wait().await?;
-            }
+            part.wait_for_earlier().await?;
         }
         Ok(())
     }
