@@ -618,8 +618,9 @@ struct Hold(Arc<AtomicBool>, Option<&'static str>);
 impl Hooks for Hold {
     fn before(&self, operation: &'static str, _: usize) -> StoreFuture<'_, ()> {
         Box::pin(async move {
+            let mut checks = tokio::time::interval(SECOND / 10);
             while self.0.load(Ordering::Relaxed) && self.1.is_none_or(|held| held == operation) {
-                tokio::time::sleep(SECOND / 10).await;
+                checks.tick().await;
             }
             Ok(())
         })
