@@ -124,6 +124,12 @@ pub trait MessageCodec<T> {
         Unwritten::default()
     }
 
+    /// Returns the fields and map entries that the codec writes for `value`, at any depth.
+    #[doc(hidden)]
+    fn written_fields(_value: &T) -> Vec<WrittenField> {
+        Vec::new()
+    }
+
     /// Returns `true` if `same` notices that an unwritten field is set to a value that the codec makes up.
     #[doc(hidden)]
     fn is_covered(_value: &T, _field: UnwrittenField, _same: &dyn Fn(&T, &T) -> bool) -> bool {
@@ -209,6 +215,17 @@ pub struct UnwrittenField {
     pub(super) name: &'static str,
     /// Identifies the struct, if serde hides its list of names.
     pub(super) hidden_site: Option<u64>,
+}
+
+/// A field or a map entry that a codec writes.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct WrittenField {
+    pub(super) name: String,
+    /// The value, if it is a text, as the tag of an enum is.
+    pub(super) text: Option<String>,
+    /// The value is, or contains, a struct with a `flatten` field.
+    pub(super) has_flattened: bool,
 }
 
 /// What is known about the type of an [`UnwrittenField`].
@@ -505,7 +522,8 @@ pub(super) fn partly_shown<T>(codec: &str) -> CodecError {
     let name = core::any::type_name::<T>();
     let reason = format!(
         "akt cannot tell whether the {codec} codec writes all of this `{name}`, because it uses `flatten` and its \
-         `Debug` omits fields with `..`; show every field, or convert it to a `#[message]` type without a codec"
+         `Debug` omits fields with `..` or redacts an unwritten one; show every field, or convert it to a \
+         `#[message]` type without a codec"
     );
     reason.into()
 }

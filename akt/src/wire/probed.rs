@@ -5,15 +5,16 @@
 
 use core::fmt::Debug;
 use core::marker::PhantomData;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::wire::adapter::Condition;
 use crate::wire::check::without_checks;
 use crate::wire::coded::{
-    FieldType, MadeUp, TypeCheck, UnwrittenField, changed, incomparable, partly_shown, unwritten,
+    FieldType, MadeUp, TypeCheck, UnwrittenField, WrittenField, changed, incomparable,
+    partly_shown, unwritten,
 };
 use crate::wire::contents::secret_fields;
-use crate::wire::document::{Document, Structure};
+use crate::wire::document::Structure;
 use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
 
 /// The type has neither `PartialEq` nor `Debug`.
@@ -32,6 +33,9 @@ pub const BY_BLANKS: u8 = 4;
 const BLANKS: [&str; 9] = [
     "\"\"", "None", "[]", "{}", ": false", ": 0,", ": 0 }", ": 0.0,", ": 0.0 }",
 ];
+
+/// How the usual placeholders for a secret begin.
+const PLACEHOLDERS: [&str; 5] = ["<redacted", "<REDACTED", "[redacted", "[REDACTED", "***"];
 
 /// Returns `true` if two values are equal by one trait.
 type Same<T> = fn(&T, &T) -> bool;
@@ -93,14 +97,15 @@ fn show<T: Debug>(value: &T) -> String {
     format!("{value:#?}")
 }
 
+/// Two copies of a hash table show their entries in different orders.
+fn sorted_lines(shown: &str) -> Vec<&str> {
+    let mut lines: Vec<_> = shown.lines().collect();
+    lines.sort_unstable();
+    lines
+}
+
 fn is_shown_alike<T: Debug>(one: &T, other: &T) -> bool {
-    // Two copies of a hash table show their entries in different orders.
-    let shown = |value: &T| {
-        let mut lines: Vec<_> = show(value).lines().map(str::to_owned).collect();
-        lines.sort_unstable();
-        lines
-    };
-    shown(one) == shown(other)
+    sorted_lines(&show(one)) == sorted_lines(&show(other))
 }
 
 fn count_blanks<T: Debug>(value: &T) -> usize {
@@ -151,78 +156,132 @@ fn is_unredacted(shown: &str) -> bool {
     ["\"\"", "None", "[]", "{}", "false", "0", "0.0"].contains(&value)
 }
 
-/// Returns `true` if the output of `{:#?}` says that it leaves out fields. A lock says so, but shows its data.
-fn omits_fields(shown: &str) -> bool {
-    let mut previous = "";
-    shown.lines().any(|line| {
-        let line = line.trim_start().trim_end_matches(',');
-        let is_lock = previous.starts_with("poisoned: ");
-        previous = line;
-        (line == ".." && !is_lock) || line.ends_with("{ .. }") || line.ends_with("(..)")
-    })
+/// Returns `true` if a line in the output of `{:#?}` says that fields are left out.
+fn is_omission(line: &str) -> bool {
+    let line = line.trim_start().trim_end_matches(',');
+    line == ".." || line.ends_with("{ .. }") || line.ends_with("(..)")
 }
 
-fn collect_names(document: &Document, names: &mut BTreeSet<String>) {
-    match document {
-        Document::Fields(members) => {
-            for member in members {
-                names.insert(letters(&member.name));
-                collect_names(&member.value, names);
-            }
+/// Returns the [`letters`] of the field or map key on a line in the output of `{:#?}`, and the start of its value.
+fn split_label(line: &str) -> Option<(String, &str)> {
+    let (label, start) = line.split_once(": ")?;
+    let is_outside_text = label.matches('"').count().is_multiple_of(2);
+    is_outside_text.then(|| (letters(label), start))
+}
+
+/// How serde treats the field to which a line in the output of `{:#?}` belongs.
+#[derive(Clone, Copy, PartialEq)]
+enum Place {
+    /// The field, or one around it, is written and has no `flatten` part, so serde names the fields inside.
+    Unflattened,
+    /// The field is written, and has a `flatten` part. The value as a whole is in this place too.
+    AroundFlattened,
+    /// No field of this name is known to be written.
+    Unwritten,
+}
+
+/// Returns the place of each name that is written wherever `shown` has it.
+fn written_names(shown: &str, fields: &[WrittenField]) -> BTreeMap<String, Place> {
+    let mut names = BTreeMap::new();
+    let mut texts = BTreeSet::new();
+    for field in fields {
+        let name = letters(&field.name);
+        if let Some(text) = &field.text {
+            texts.insert((name.clone(), letters(text)));
         }
-        Document::List(elements) => {
-            for element in elements {
-                collect_names(element, names);
-            }
+        let (place, count) = names.entry(name).or_insert((Place::Unflattened, 0_usize));
+        *count += 1;
+        if field.has_flattened {
+            *place = Place::AroundFlattened;
         }
-        Document::Leaf(_) => {}
     }
+
+    // An unwritten field can share its name with a written one, and a flattened enum often shares that of its tag.
+    // A default is not counted, because `skip_serializing_if` may have left it out.
+    let labels = shown.lines().filter_map(split_label);
+    for (name, start) in labels.filter(|(_, start)| !is_unredacted(start)) {
+        let is_tag = start.starts_with(char::is_alphabetic)
+            && start.ends_with(['{', '('])
+            && texts.contains(&(name.clone(), letters(start)));
+        match names.get_mut(&name) {
+            Some((_, count)) if *count > 0 && !is_tag => *count -= 1,
+            _ => {
+                names.remove(&name);
+            }
+        }
+    }
+    let names = names.into_iter();
+    names.map(|(name, (place, _))| (name, place)).collect()
 }
 
-/// Returns the lines in the output of `{:#?}` whose nearest field has none of the `written` names.
-fn unwritten_lines(shown: &str, written: &BTreeSet<String>) -> Vec<String> {
-    // Holds the indentation of each enclosing field, and whether that field is written.
-    let mut enclosing: Vec<(usize, bool)> = Vec::new();
-    let mut found = Vec::new();
+/// Returns each line in the output of `{:#?}` with its place.
+fn placed_lines<'a>(shown: &'a str, written: &BTreeMap<String, Place>) -> Vec<(&'a str, Place)> {
+    // Holds the indentation and the place of each enclosing field.
+    let mut enclosing: Vec<(usize, Place)> = Vec::new();
+    let mut lines = Vec::new();
     for line in shown.lines() {
         enclosing.retain(|(outer, _)| *outer < indent(line));
-        if let Some((label, _)) = line.split_once(": ")
-            && label.matches('"').count().is_multiple_of(2)
+        let mut place = enclosing.last().map_or(Place::AroundFlattened, |it| it.1);
+        if place != Place::Unflattened
+            && let Some((name, _)) = split_label(line)
         {
-            enclosing.push((indent(line), written.contains(&letters(label))));
+            place = written.get(&name).copied().unwrap_or(Place::Unwritten);
+            enclosing.push((indent(line), place));
         }
-        if enclosing.last().is_some_and(|(_, is_written)| !is_written) {
-            found.push(line.to_owned());
-        }
+        lines.push((line, place));
     }
-    // Two copies of a hash table show their entries in different orders.
-    found.sort_unstable();
-    found
+    lines
 }
 
-/// Fails if `Debug` shows that a value with a `flatten` field loses a part, or admits that it omits fields. serde
-/// names no such field, so no sample can show that `PartialEq` covers it.
-fn check_flattened<T, C: MessageCodec<T>>(
+/// Fails if `Debug` admits that it hides a field which `flatten` also hides. No sample can then show that
+/// `PartialEq` covers the field.
+fn check_fully_shown<T, C: MessageCodec<T>, By: Compares<T>>(
     value: &T,
     encoded: &[u8],
-    show: fn(&T) -> String,
-    read_back: impl Fn() -> Option<T>,
+    shown: &str,
 ) -> Result<(), CodecError> {
-    if omits_fields(&show(value)) {
-        return Err(partly_shown::<T>(C::NAME));
+    // A derived `PartialEq` compares a redacted field, and a text that is written is no placeholder.
+    let is_placeholder = |line: &str| {
+        let mut found = PLACEHOLDERS.iter().filter(|it| line.contains(**it));
+        By::EQUAL.is_none() && found.any(|it| !String::from_utf8_lossy(encoded).contains(*it))
+    };
+    if !is_placeholder(shown) && !shown.lines().any(is_omission) {
+        return Ok(());
     }
 
-    // The written fields are left out, because `Debug` may show what is no part of a value, such as a decimal's scale.
-    let mut written = BTreeSet::new();
-    if let Some(document) = C::STRUCTURE.and_then(|structure| (structure.parse)(encoded)) {
-        collect_names(&document, &mut written);
-    }
-    let lines = |value: &T| unwritten_lines(&show(value), &written);
-    let same = |one: &T, other: &T| lines(one) == lines(other);
-    if differs_by(same, value, read_back) {
-        return Err(changed::<T>(C::NAME));
+    let written = written_names(shown, &C::written_fields(value));
+    let mut previous = "";
+    for (line, place) in placed_lines(shown, &written) {
+        // A lock says that it omits fields, but shows its data.
+        let is_lock = previous.trim_start().starts_with("poisoned: ");
+        previous = line;
+        let omits_fields = place != Place::Unflattened && is_omission(line) && !is_lock;
+        if omits_fields || (place == Place::Unwritten && is_placeholder(line)) {
+            return Err(partly_shown::<T>(C::NAME));
+        }
     }
     Ok(())
+}
+
+/// Returns `true` if `Debug` shows that a value with a `flatten` part loses a field. The written fields are left out,
+/// because `Debug` may show what is no part of a value, such as a decimal's scale.
+fn loses_flattened<T, C: MessageCodec<T>>(
+    value: &T,
+    show: fn(&T) -> String,
+    read_back: impl Fn() -> Option<T>,
+) -> bool {
+    let written = written_names(&show(value), &C::written_fields(value));
+    let unwritten_lines = |value: &T| {
+        let shown = show(value);
+        let mut lines = placed_lines(&shown, &written);
+        lines.retain(|(_, place)| *place == Place::Unwritten);
+        let mut lines: Vec<_> = lines.into_iter().map(|it| it.0.to_owned()).collect();
+        // Two copies of a hash table show their entries in different orders.
+        lines.sort_unstable();
+        lines
+    };
+    let same = |one: &T, other: &T| unwritten_lines(one) == unwritten_lines(other);
+    differs_by(same, value, read_back)
 }
 
 fn differs_by<T>(
@@ -380,7 +439,17 @@ where
         if found.has_flattened
             && let Some(show) = <ComparedBy<BY> as Compares<T>>::SHOW
         {
-            check_flattened::<T, C>(value, encoded, show, read_back)?;
+            let shown = show(value);
+            check_fully_shown::<T, C, ComparedBy<BY>>(value, encoded, &shown)?;
+            // An ordinary value is shown like its copy, which settles the remaining comparisons.
+            let copy = read_back().map(|copy| show(&copy));
+            if copy.is_some_and(|copy| copy == shown || sorted_lines(&copy) == sorted_lines(&shown))
+            {
+                return Ok(());
+            }
+            if loses_flattened::<T, C>(value, show, read_back) {
+                return Err(changed::<T>(C::NAME));
+            }
         }
         let differs = BY == BY_DEBUG && ComparedBy::<BY>::differs(value, read_back);
         if differs || ComparedBy::<BY>::is_blanked(value, read_back) {

@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use super::nulls::{check_somes, visit_parts};
 use super::sorted::Sorted;
 use crate::wire::check::without_checks;
-use crate::wire::coded::{FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField};
+use crate::wire::coded::{FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField, WrittenField};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::{Cbor, CodecError, MessageCodec, NamedWriter};
 
@@ -59,6 +59,10 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
 
     fn is_covered(value: &T, field: UnwrittenField, same: &dyn Fn(&T, &T) -> bool) -> bool {
         super::unwritten::is_covered(value, field, same)
+    }
+
+    fn written_fields(value: &T) -> Vec<WrittenField> {
+        super::compare::written_fields(value)
     }
 
     fn field_type(value: &T, field: UnwrittenField) -> FieldType {

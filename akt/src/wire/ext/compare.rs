@@ -7,7 +7,7 @@ use core::fmt::Display;
 
 use serde::ser::{self, Serialize, Serializer};
 
-use crate::wire::coded::{MadeUp, changed};
+use crate::wire::coded::{MadeUp, WrittenField, changed};
 use crate::wire::contents::comparable;
 use crate::wire::{CodecError, CodedOrder, MessageCodec, NamedWriter, Purpose};
 
@@ -24,6 +24,14 @@ pub(super) fn to_value<T: Serialize>(value: &T) -> Result<Value, CodecError> {
     // This refuses a value that is too deep, on which the conversion would overflow the stack.
     super::nulls::visit_parts(value)?;
     Ok(value.serialize(ToValue)?)
+}
+
+pub(super) fn written_fields<T: Serialize>(value: &T) -> Vec<WrittenField> {
+    let mut found = Vec::new();
+    if let Ok(value) = to_value(value) {
+        value.list_fields(&mut found);
+    }
+    found
 }
 
 /// Fails if what is read from `encoded` is written differently than `value`, as with `skip_deserializing`.
@@ -122,6 +130,52 @@ impl Value {
             Self::Fields(fields) => fields.named.iter().map(|field| &field.value).collect(),
             _ => Vec::new(),
         }
+    }
+
+    /// Adds the fields inside the value to `found`, and returns `true` if the value has a `flatten` part.
+    fn list_fields(&self, found: &mut Vec<WrittenField>) -> bool {
+        let mut has_flattened = matches!(self, Self::Flattened(_));
+        match self {
+            Self::Some(value) => has_flattened = value.list_fields(found),
+            Self::List(items) | Self::Set(items) => {
+                for item in items {
+                    has_flattened |= item.list_fields(found);
+                }
+            }
+            Self::Map(items) | Self::Flattened(items) => {
+                for [key, value] in items.as_chunks::<2>().0 {
+                    let name = match key {
+                        Self::Text(text) => text.clone(),
+                        Self::Signed(number) => number.to_string(),
+                        Self::Unsigned(number) => number.to_string(),
+                        _ => String::new(),
+                    };
+                    has_flattened |= value.list_as_field(name, found);
+                }
+            }
+            Self::Fields(fields) => {
+                for field in fields.named.iter().filter(|field| !field.is_skipped) {
+                    has_flattened |= field.value.list_as_field(field.name.to_owned(), found);
+                }
+            }
+            _ => {}
+        }
+        has_flattened
+    }
+
+    /// Like `list_fields`, but also adds the value itself.
+    fn list_as_field(&self, name: String, found: &mut Vec<WrittenField>) -> bool {
+        let has_flattened = self.list_fields(found);
+        let text = match self {
+            Self::Text(text) => Some(text.clone()),
+            _ => None,
+        };
+        found.push(WrittenField {
+            name,
+            text,
+            has_flattened,
+        });
+        has_flattened
     }
 
     fn put(&self, out: &mut NamedWriter<'_>) {

@@ -197,6 +197,11 @@ impl Site {
                 reread(Some(Edit::Replace(input)));
             }
         });
+        // This struct has only a tag and a content. A unit variant reads the content without writing it.
+        let envelope = format!("adjacently tagged enum {}", self.owner);
+        if complaints.expected.contains(&envelope) {
+            return false;
+        }
         let expected = complaints.expected.iter();
         let mut words = expected.flat_map(|text| text.split([' ', ':']));
         words.any(|word| word == self.owner)
@@ -233,6 +238,22 @@ pub(super) fn samples() -> Vec<Value> {
         unit_variant(1),
     ]);
     samples.extend(TEXTS.map(text));
+
+    // A pair is read as a `Duration`, or as another struct of two numbers.
+    let pair = || Value::List(vec![Value::Unsigned(1), Value::Unsigned(1)]);
+    samples.push(pair());
+    // An enum's only other variant may have data.
+    for index in [0, 1] {
+        let mut contents = one_input_per_kind();
+        contents.extend([
+            Value::List(vec![text("1")]),
+            Value::List(vec![Value::Unsigned(1)]),
+            pair(),
+        ]);
+        for content in contents {
+            samples.push(Value::Map(vec![Value::Unsigned(index), content]));
+        }
+    }
     samples
 }
 

@@ -17,7 +17,9 @@ use crate::base::limits::JSON_CODEC_DEPTH;
 use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
 use crate::wire::check::without_checks;
-use crate::wire::coded::{FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField, put_by};
+use crate::wire::coded::{
+    FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField, WrittenField, put_by,
+};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::probed::{ComparedBy, Compares, Probed, Visits};
 use crate::wire::{CodecError, CodedField, Json, MessageCodec, NamedWriter};
@@ -83,6 +85,10 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
 
     fn is_covered(value: &T, field: UnwrittenField, same: &dyn Fn(&T, &T) -> bool) -> bool {
         super::unwritten::is_covered(value, field, same)
+    }
+
+    fn written_fields(value: &T) -> Vec<WrittenField> {
+        super::compare::written_fields(value)
     }
 
     fn field_type(value: &T, field: UnwrittenField) -> FieldType {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use akt::persistence::MemoryStore;
 use akt::prelude::*;
@@ -113,6 +114,16 @@ pub enum Method {
     Optional {
         #[serde(default, skip_serializing_if = "Span::is_empty")]
         span: Span,
+    },
+    /// Its unwritten fields have derived traits.
+    Leveled {
+        #[serde(default, skip_serializing)]
+        level: Level,
+        #[serde(default, skip_serializing)]
+        idle: Duration,
+    },
+    Limited {
+        limit: Limit,
     },
     Nested {
         access: Access,
@@ -225,6 +236,7 @@ impl Debug for Masked {
 pub struct Span {
     start: u8,
     end: u8,
+    step: u8,
 }
 
 impl Span {
@@ -237,6 +249,45 @@ impl Span {
 pub struct Flat<T> {
     #[serde(flatten)]
     inner: T,
+}
+
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "t", content = "c")]
+pub enum Limit {
+    Unlimited,
+    Calls(u8),
+}
+
+/// It is written in full, although its `Debug` shows nothing.
+#[derive(PartialEq, Serialize, Deserialize)]
+pub struct ApiKey {
+    text: String,
+}
+
+impl Debug for ApiKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ApiKey").finish_non_exhaustive()
+    }
+}
+
+/// Its flattened field has the name of a written one.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Hook<T> {
+    key: ApiKey,
+    #[serde(rename = "title")]
+    name: String,
+    #[serde(flatten)]
+    kind: T,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(tag = "kind")]
+pub enum Kind {
+    Push {
+        #[serde(default, skip_serializing, rename = "level")]
+        _level: Level,
+    },
+    Pinned(Pin),
 }
 
 /// Its `Debug` admits that it omits the secret.
@@ -309,6 +360,8 @@ pub enum Case {
     Flat(#[message(codec = json)] ById<Flat<Login<Level>>>),
     FlatMap(#[message(codec = cbor)] Flat<BTreeMap<String, String>>),
     Partial(#[message(codec = json)] ById<Flat<Partial>>),
+    Hook(#[message(codec = json)] Hook<Kind>),
+    HookById(#[message(codec = json)] ById<Hook<Kind>>),
 }
 
 /// Its `PartialEq` covers only the first of two secrets.
@@ -410,7 +463,15 @@ fn hidden_cases() -> Vec<(Case, Option<&'static str>)> {
         secret: Masked("tea".into()),
     };
     let span = Span::default();
+    let leveled = |level| {
+        let idle = Duration::ZERO;
+        Case::Method(Method::Leveled { level, idle })
+    };
+    let limit = Limit::Unlimited;
     vec![
+        (leveled(Level::Low), None),
+        (leveled(Level::High(1)), CHANGED),
+        (Case::Method(Method::Limited { limit }), None),
         (by_id(bearer), UNNAMED),
         (by_id(masked), UNWRITTEN),
         (by_id(Method::Optional { span }), None),
@@ -446,7 +507,21 @@ fn flattened_cases() -> Vec<(Case, Option<&'static str>)> {
     let by_id = |level| Case::Flat(ById(1, flat(login(level))));
     let partial = Case::Partial(ById(1, flat(Partial { _secret: 7 })));
     let notes = BTreeMap::from([("note".to_owned(), "Partial { .. }".to_owned())]);
+    let hook = |name: &str, kind| Hook {
+        key: ApiKey { text: "tea".into() },
+        name: name.into(),
+        kind,
+    };
+    let push = |level| Kind::Push { _level: level };
+    let pinned = Kind::Pinned(Pin { _secret: 7 });
+    let changed = ById(1, hook("", push(Level::High(1))));
     vec![
+        (
+            Case::Hook(hook("*** <redacted> (..)", push(Level::Low))),
+            None,
+        ),
+        (Case::Hook(hook("", pinned)), Some("redacts an unwritten")),
+        (Case::HookById(changed), CHANGED),
         (by_id(Level::High(1)), CHANGED),
         (by_id(Level::Low), None),
         (partial, Some("omits fields")),
