@@ -1,6 +1,6 @@
 //! Expands `#[actor]` and `#[grain]` into the reference type and the `ActorSpec` impl.
 
-use proc_macro2::{Delimiter, Group, Literal, Span, TokenStream};
+use proc_macro2::{Delimiter, Group, Ident, Literal, Span, TokenStream};
 use quote::{ToTokens, format_ident, quote};
 use syn::spanned::Spanned;
 
@@ -209,6 +209,7 @@ fn grain_spec(model: &Actor) -> TokenStream {
         idle,
         has_factory,
         is_strict,
+        fields,
         ..
     } = &model.kind
     else {
@@ -238,6 +239,7 @@ fn grain_spec(model: &Actor) -> TokenStream {
             const STRICT: ::core::primitive::bool = true;
         )
     });
+    let addresses = field_addresses(akt, fields);
     let (name, constant) = if *has_factory {
         (quote!(Grain), quote!(IDLE_TIMEOUT))
     } else {
@@ -250,6 +252,25 @@ fn grain_spec(model: &Actor) -> TokenStream {
             #declares #key #ends
             const #constant: ::core::time::Duration = #idle;
             #strict
+            #addresses
         }
     }
+}
+
+/// Generates the function by which a handoff names the migrated fields. It is inline, so that only a kind that
+/// migrates has its machine code.
+fn field_addresses(akt: &TokenStream, fields: &[(TokenStream, Ident)]) -> Option<TokenStream> {
+    if fields.is_empty() {
+        return None;
+    }
+    let statements = fields.iter().map(|(conditions, field)| {
+        let name = field.to_string();
+        quote!(#conditions __fields.insert(#name, &raw const __grain.#field);)
+    });
+    Some(quote! {
+        #[inline]
+        fn list_field_addresses(__grain: &Self, __fields: &mut #akt::FieldAddresses) {
+            #(#statements)*
+        }
+    })
 }

@@ -93,6 +93,8 @@ pub(crate) enum Kind {
         /// The grain is created by a closure, so it need not be `Default`.
         has_factory: bool,
         is_strict: bool,
+        /// The named fields of a struct, each after its `cfg` attributes.
+        fields: Vec<(TokenStream, Ident)>,
     },
 }
 

@@ -2,7 +2,7 @@
 
 use proc_macro2::TokenStream;
 use syn::parse::{ParseStream, Parser};
-use syn::{Ident, LitInt, LitStr, Type, parenthesized};
+use syn::{Data, DeriveInput, Ident, LitInt, LitStr, Type, parenthesized};
 
 use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::actor::{Actor, DurationLit, Kind, Passivation, Requests, States};
@@ -117,11 +117,24 @@ pub(crate) fn grain(
             idle,
             has_factory,
             is_strict: consistency.is_some_and(|(_, word)| word == "strict"),
+            fields: named_fields(item),
         },
         "`#[grain]`",
         item,
         diagnostics,
     )
+}
+
+/// Returns no fields for an enum or a tuple struct, or if the item cannot be parsed.
+fn named_fields(item: &TokenStream) -> Vec<(TokenStream, Ident)> {
+    let Ok(Data::Struct(data)) = syn::parse2::<DeriveInput>(item.clone()).map(|it| it.data) else {
+        return Vec::new();
+    };
+    let named = |field: &syn::Field| {
+        let conditions = ForwardedAttrs::from(&field.attrs).conditions;
+        Some((conditions, field.ident.clone()?))
+    };
+    data.fields.iter().filter_map(named).collect()
 }
 
 fn with_head(

@@ -38,7 +38,7 @@ pub use crate::actor::{StoredSchema, StoredState};
 pub use crate::base::limits::GRAIN_IDLE;
 pub use crate::base::text::RedactedField;
 #[cfg(feature = "cluster")]
-pub use crate::grain::{Grain, GrainReference, GrainSpec};
+pub use crate::grain::{FieldAddresses, Grain, GrainReference, GrainSpec};
 #[cfg(feature = "http")]
 pub use crate::http::{HttpHandlers, HttpMethod, RequiresPlainData};
 #[cfg(feature = "persistence")]
@@ -79,7 +79,7 @@ pub use crate::wire::{
     ViaSerde, ViaText,
 };
 #[cfg(not(feature = "cluster"))]
-pub use no_grain::{Grain, GrainReference, GrainSpec};
+pub use no_grain::{FieldAddresses, Grain, GrainReference, GrainSpec};
 #[cfg(not(feature = "remote"))]
 pub use no_remote::{NarrowReference, Reference};
 

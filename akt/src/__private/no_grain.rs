@@ -11,6 +11,8 @@ pub trait GrainSpec: FeatureCluster {
     type Key;
     /// The idle timeout.
     const IDLE: Duration;
+    /// Lists the named fields.
+    fn list_field_addresses(_grain: &Self, _fields: &mut FieldAddresses) {}
 }
 
 /// Replaces the trait of `#[grain(factory)]` without the `cluster` feature.
@@ -19,6 +21,17 @@ pub trait Grain: FeatureCluster {
     type Key;
     /// The idle timeout.
     const IDLE_TIMEOUT: Duration;
+    /// Lists the named fields.
+    fn list_field_addresses(_grain: &Self, _fields: &mut FieldAddresses) {}
+}
+
+/// A stub with the same items as the real definition, so that only one error is reported.
+#[derive(Debug)]
+pub struct FieldAddresses;
+
+impl FieldAddresses {
+    /// Adds a field.
+    pub fn insert<T>(&mut self, _name: &'static str, _field: *const T) {}
 }
 
 /// An unimplemented marker trait whose diagnostic asks for the `cluster` feature.

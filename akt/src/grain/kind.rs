@@ -15,6 +15,7 @@ use crate::grain::client::Home;
 use crate::grain::directory::entry::Entry;
 use crate::grain::directory::keep_alive::KeptKeys;
 use crate::grain::directory::vtable::KindVTable;
+use crate::grain::field_labels::{FieldAddresses, memory_of};
 use crate::grain::migration::{MigratedField, Migration};
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
 use crate::grain::subscription::Subscribing;
@@ -212,6 +213,12 @@ fn restart_factory<G: Grain>(kind: Arc<Registration>, entry: Arc<Entry>) -> AnyF
         unbox((kind.factory)(entry.key.value()))
     };
     Box::new(crate::actor::Factory::<G>(Box::new(factory)))
+}
+
+fn field_addresses<G: Grain>(grain: &mut dyn Any) -> FieldAddresses {
+    let mut fields = FieldAddresses::default();
+    G::list_field_addresses(typed::<G>(grain), &mut fields);
+    fields
 }
 
 /// Sets a migrated value. A durable grain's stored fields keep their initial values, because
@@ -492,25 +499,28 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// `state` selects a field of any message type. It is serialized after the stop hook, and
     /// restored on the new owner between the factory and the start hook. It can evolve like a
-    /// message. If serde writes a part of it, the node fails to start if serde is known to skip a field there.
+    /// message. The node [fails to start](super::GrainsError::MigratedCodec) if a codec, `via(… = serde)` or
+    /// `via(… = text)` writes a part of it.
     ///
-    /// Call this once for each field. Releases match the fields by their order, so add a new one last. A grain
-    /// keeps the fields of a later release, at any depth, and takes them along in its next handoff. If its release
-    /// lacks a whole call of `migrate`, only the executable that has set that field's value restores it.
+    /// Call this once for each field, and add a new one last. Releases match the fields by their names in the grain,
+    /// and a renamed field by the position of its call. Several parts of one field are matched by the order of their
+    /// calls, and so are the fields that are behind a pointer or in a tuple struct. A grain keeps the fields of a
+    /// later release, at any depth, and takes them along in its next handoff.
     ///
     /// A node fails to start if its types cannot read every value of a running host's types, unless its types have
-    /// run in the cluster before. That check sees neither the inside of a codec, nor the `from` type of a new version.
+    /// run in the cluster before.
     ///
     /// If the state exceeds the message size limit, or a field cannot be serialized or deserialized, an error is
-    /// logged and the factory's value takes its place. An error is also logged if a codec changes a value, as by
-    /// rounding it. Passivation, failures and crashes do not keep the state.
+    /// logged and the factory's value takes its place. Passivation, failures and crashes do not keep the state.
     #[track_caller]
     pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {
-        let migration = self.erased.migration.get_or_insert_default();
+        let new = || Migration::new(field_addresses::<G>);
+        let migration = self.erased.migration.get_or_insert_with(new);
         migration.fields.push(MigratedField {
             ty: WireType::of::<S>(),
             location: std::panic::Location::caller(),
             read: S::check_named,
+            locate: Box::new(move |grain| memory_of::<S>(state(typed(grain)))),
             save: Box::new(move |grain, out| state(typed(grain)).encode_named(None, out)),
             restore: Box::new(move |grain, bytes| restore(typed(grain), state, bytes)),
         });

@@ -130,7 +130,8 @@ fn problem_reading(own: &[TypeShape], sent: &[TypeShape]) -> Option<String> {
         return Some(problem);
     }
 
-    // Fields are matched by their order, so removing any but the last would shift the others.
+    // The start has no grain that would show the names. Among fields without one, removing any but the last would
+    // shift the others.
     let last = own.last()?;
     let mut surplus = sent.iter().skip(own.len());
     let may_have_shifted = surplus.any(|sent| last.problem_reading(sent).is_none());

@@ -1,32 +1,36 @@
 //! Encodes and restores the [migrated](super::GrainKind::migrate) fields of a grain that moves.
 //!
-//! Each field is sent after its length, in the order of registration. Another release may have sent more or fewer
-//! fields, or values with fields that this one does not know. An activation carries those to its next handoff, so
-//! that they outlast a rollback. A field that could not be encoded has no bytes.
+//! Each field is sent with its [label](super::field_labels), in the order of registration. Another release may have
+//! sent more or fewer fields, or values with fields that this one does not know. An activation carries those to its
+//! next handoff, so that they outlast a rollback. A field that could not be encoded has no bytes.
 //!
-//! A position does not identify a field, because a later release may reuse that of a removed one. So the ID of the
-//! program that has set a value precedes its length, and only that program restores a value that another has carried.
+//! A later release may reuse the position of a removed field. So each value has the ID of the program that has set it,
+//! and only that program restores a carried value which no name identifies.
 
 use std::any::Any;
 use std::fmt::Display;
 use std::hash::{Hash, Hasher};
+use std::ops::Range;
 use std::panic::Location;
 use std::sync::OnceLock;
 
 use xxhash_rust::xxh3::Xxh3;
 
+use super::field_labels::{FieldAddresses, Label, match_labels};
 use crate::wire::differences::SkippedSetField;
 use crate::wire::{
     AlignedBuffer, CodecError, EncodeError, Marking, NamedError, NamedReader, ReadBack,
     UnknownFields, WireType,
 };
 
+type Locate = dyn Fn(&mut dyn Any) -> Range<usize> + Send + Sync;
 type Save = dyn Fn(&mut dyn Any, &mut AlignedBuffer) -> Result<(), EncodeError> + Send + Sync;
 type Restore = dyn Fn(&mut dyn Any, &[u8]) -> Result<(), CodecError> + Send + Sync;
 
 /// The fields that a grain takes along.
-#[derive(Default)]
 pub(super) struct Migration {
+    /// Lists all fields of a grain.
+    addresses: fn(&mut dyn Any) -> FieldAddresses,
     pub(super) fields: Vec<MigratedField>,
     /// The ID of the executable. The start sets it, if the executable can be read.
     pub(super) executable: OnceLock<u64>,
@@ -38,6 +42,8 @@ pub(super) struct MigratedField {
     pub(super) location: &'static Location<'static>,
     /// Decodes a value, and drops it.
     pub(super) read: fn(&mut NamedReader<'_>) -> Result<(), NamedError>,
+    /// Returns the memory of the field in a grain.
+    pub(super) locate: Box<Locate>,
     pub(super) save: Box<Save>,
     pub(super) restore: Box<Restore>,
 }
@@ -47,7 +53,7 @@ pub(super) struct MigratedField {
 pub(super) struct Carried {
     /// The unknown fields within each migrated field that has some, after that field's position.
     unknown: Vec<(usize, Box<UnknownFields>)>,
-    /// The migrated fields after the last one of this release, as they were sent.
+    /// The migrated fields that match none of this release, as they were sent.
     pub(super) surplus: Vec<u8>,
 }
 
@@ -55,6 +61,50 @@ impl Carried {
     pub(super) fn is_empty(&self) -> bool {
         self.unknown.is_empty() && self.surplus.is_empty()
     }
+}
+
+/// A migrated field in a handoff.
+struct SentField<'a> {
+    /// The ID of the program that has set the value.
+    setter: [u8; 8],
+    label: Label<'a>,
+    value: &'a [u8],
+}
+
+impl<'a> SentField<'a> {
+    fn write(&self, write: &mut dyn FnMut(&[u8])) {
+        write(&self.setter);
+        write(&[u8::from(self.label.is_part)]);
+        for bytes in [self.label.name, self.value] {
+            let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
+            write(&length.to_le_bytes());
+            write(bytes);
+        }
+    }
+
+    /// Returns `None` if the state is truncated.
+    fn read_all(mut state: &'a [u8]) -> Option<Vec<Self>> {
+        let mut fields = Vec::new();
+        while !state.is_empty() {
+            let (&setter, rest) = state.split_first_chunk::<8>()?;
+            let (&is_part, rest) = rest.split_first()?;
+            let (name, rest) = split_after_length(rest)?;
+            let (value, rest) = split_after_length(rest)?;
+            let is_part = is_part != 0;
+            fields.push(Self {
+                setter,
+                label: Label { name, is_part },
+                value,
+            });
+            state = rest;
+        }
+        Some(fields)
+    }
+}
+
+fn split_after_length(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+    let (length, rest) = bytes.split_first_chunk::<4>()?;
+    rest.split_at_checked(usize::try_from(u32::from_le_bytes(*length)).ok()?)
 }
 
 impl MigratedField {
@@ -91,6 +141,14 @@ impl MigratedField {
 }
 
 impl Migration {
+    pub(super) fn new(addresses: fn(&mut dyn Any) -> FieldAddresses) -> Self {
+        Self {
+            addresses,
+            fields: Vec::new(),
+            executable: OnceLock::new(),
+        }
+    }
+
     /// Returns an ID that changes with the executable, and with the fields that it has registered.
     fn program(&self) -> [u8; 8] {
         let mut id = Xxh3::new();
@@ -114,32 +172,36 @@ impl Migration {
         out: &mut AlignedBuffer,
         report: &dyn Fn(&dyn Display),
     ) {
-        let program = self.program();
+        let setter = self.program();
+        let addresses = (self.addresses)(grain);
         for (position, field) in self.fields.iter().enumerate() {
-            out.extend_from_slice(&program);
             let mut known = field.encode(grain, ReadBack::Whole);
             if let Err(error) = &known {
                 report(error);
                 // The grain leaves anyway, so a refusal would also lose the parts that the codec keeps.
                 known = field.encode(grain, ReadBack::Unchecked);
             }
-            let Ok(known) = known else {
-                out.extend_from_slice(&0_u32.to_le_bytes());
-                continue;
-            };
 
-            let mut value = known.as_slice();
+            let mut value = known
+                .as_ref()
+                .map(AlignedBuffer::as_slice)
+                .unwrap_or_default();
             let mut merged = Vec::new();
-            if let Some((_, unknown)) = carried.unknown.iter_mut().find(|it| it.0 == position) {
+            if known.is_ok()
+                && let Some((_, unknown)) = carried.unknown.iter_mut().find(|it| it.0 == position)
+            {
                 match unknown.write(value, &mut merged) {
                     Ok(_) => value = &merged,
                     Err(lost) => report(&lost),
                 }
             }
 
-            let length = u32::try_from(value.len()).unwrap_or(u32::MAX);
-            out.extend_from_slice(&length.to_le_bytes());
-            out.extend_from_slice(value);
+            let sent = SentField {
+                setter,
+                label: addresses.label(&(field.locate)(grain)),
+                value,
+            };
+            sent.write(&mut |bytes| out.extend_from_slice(bytes));
         }
         out.extend_from_slice(&carried.surplus);
     }
@@ -148,38 +210,45 @@ impl Migration {
     pub(super) fn restore(
         &self,
         grain: &mut dyn Any,
-        mut state: &[u8],
+        state: &[u8],
         carried: &mut Carried,
     ) -> Result<(), CodecError> {
+        let sent = SentField::read_all(state).ok_or("the state is truncated")?;
+        let addresses = (self.addresses)(grain);
+        let mut own = Vec::new();
+        for field in &self.fields {
+            own.push(addresses.label(&(field.locate)(grain)));
+        }
+        let labels: Vec<_> = sent.iter().map(|field| field.label).collect();
+
         let program = self.program();
         // Every release has a first field of its own.
-        let sender = state.first_chunk::<8>().copied();
+        let sender = sent.first().map(|field| field.setter);
         let mut result = Ok(());
-        for (position, field) in self.fields.iter().enumerate() {
-            let Some((setter, rest)) = state.split_first_chunk::<8>() else {
-                return result;
+        for (theirs, position) in sent.iter().zip(match_labels(&labels, &own)) {
+            let Some(position) = position else {
+                theirs.write(&mut |bytes| carried.surplus.extend_from_slice(bytes));
+                continue;
             };
-            let (length, rest) = rest.split_first_chunk().ok_or("the state is truncated")?;
-            let length = usize::try_from(u32::from_le_bytes(*length))?;
-            let (value, rest) = rest
-                .split_at_checked(length)
-                .ok_or("the state is truncated")?;
-            state = rest;
-            if value.is_empty() {
+            let Some((field, &label)) = self.fields.get(position).zip(own.get(position)) else {
+                unreachable!("invariant: each migrated field has a label");
+            };
+            if theirs.value.is_empty() || addresses.is_other_field(theirs.label, label) {
                 continue;
             }
-            if Some(*setter) != sender && *setter != program {
+
+            let is_foreign = Some(theirs.setter) != sender && theirs.setter != program;
+            if is_foreign && !theirs.label.is_same_field(label) {
                 let problem = "a value that another program has set was dropped, because it may \
                     belong to a removed field";
                 result = result.and(Err(CodecError::from(problem)));
                 continue;
             }
-            match field.load(grain, value) {
+            match field.load(grain, theirs.value) {
                 Ok(unknown) => carried.unknown.extend(unknown.map(|it| (position, it))),
                 Err(error) => result = result.and(Err(error)),
             }
         }
-        carried.surplus = state.to_vec();
         result
     }
 }

@@ -47,6 +47,7 @@ pub(crate) mod directory;
 #[cfg(feature = "persistence")]
 pub(crate) mod durable;
 mod executable;
+mod field_labels;
 mod handle;
 mod handoff;
 mod keep_alive;
@@ -83,6 +84,8 @@ pub use durable::transaction::{
 };
 #[cfg(feature = "persistence")]
 pub use durable::{DroppedField, ReminderSetup, StoredGrains};
+#[doc(hidden)]
+pub use field_labels::FieldAddresses;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
 pub use kind::GrainKind;
 pub(crate) use kind::Registration;

@@ -4,6 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::actor::{Actor, ActorPath, ActorSpec, Ctx, WireName, WireProtocol};
+use crate::grain::field_labels::FieldAddresses;
 use crate::wire::GrainKey;
 
 /// A grain that is created with `Default`. Implemented by `#[grain]`.
@@ -20,6 +21,10 @@ pub trait GrainSpec: Actor<Protocol: WireProtocol> + GrainState {
 
     /// Whether the kind is declared with `consistency = strict`.
     const STRICT: bool = false;
+
+    /// Lists the named fields. Without them, migrated fields are matched by their order.
+    #[doc(hidden)]
+    fn list_field_addresses(_grain: &Self, _fields: &mut FieldAddresses) {}
 }
 
 /// Creates the initial state of an activation. Implemented for all `Default` types.
@@ -58,6 +63,10 @@ pub trait Grain: Actor<Protocol: WireProtocol> {
 
     /// Whether the kind is declared with `consistency = strict`.
     const STRICT: bool = false;
+
+    /// Lists the named fields. Without them, migrated fields are matched by their order.
+    #[doc(hidden)]
+    fn list_field_addresses(_grain: &Self, _fields: &mut FieldAddresses) {}
 }
 
 #[diagnostic::do_not_recommend]
@@ -65,6 +74,10 @@ impl<G: GrainSpec> Grain for G {
     type Key = <G as GrainSpec>::Key;
     const IDLE_TIMEOUT: Duration = G::IDLE;
     const STRICT: bool = <G as GrainSpec>::STRICT;
+
+    fn list_field_addresses(grain: &Self, fields: &mut FieldAddresses) {
+        <G as GrainSpec>::list_field_addresses(grain, fields);
+    }
 }
 
 /// An actor with a key of type `K`. Implemented for all grains.

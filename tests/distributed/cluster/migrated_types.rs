@@ -423,6 +423,83 @@ impl Range {
     pub fn retries(&self) -> u64 {
         self.retries
     }
+
+    #[handler]
+    pub fn numbers(&self) -> (u64, u64, u64) {
+        (self.low, self.high, self.retries)
+    }
+}
+
+/// A release of `Range` that has renamed `high`.
+#[grain(key = u64, name = "Range", factory)]
+struct RenamedRange {
+    low: u64,
+    top: u64,
+    #[cfg(false)]
+    high: u64,
+}
+
+#[handlers]
+impl RenamedRange {
+    #[handler]
+    pub fn numbers(&self) -> (u64, u64, u64) {
+        (self.low, self.top, 0)
+    }
+}
+
+/// Returns a kind that migrates these fields of `Range`.
+fn ranges(fields: &[&str]) -> GrainKind<Range> {
+    let add = |kind: GrainKind<Range>, field: &&str| match *field {
+        "low" => kind.migrate(|range| &mut range.low),
+        "high" => kind.migrate(|range| &mut range.high),
+        _ => kind.migrate(|range| &mut range.retries),
+    };
+    fields.iter().fold(GrainKind::default(), add)
+}
+
+/// Starts a node that migrates `low` and `high`, and has a grain whose `high` is 1.
+async fn raised_range() -> Node {
+    let node = member("old", &[]).grain_kind(ranges(&["low", "high"]));
+    let node = node.start().await.unwrap();
+    assert_eq!(node.grain::<Range>(1).raise().await, Ok(1));
+    node
+}
+
+#[tokio::test]
+async fn value_reaches_only_the_field_with_its_name() {
+    for (fields, expected) in [
+        (["high", "low"].as_slice(), (0, 1, 0)),
+        (["low", "retries", "high"].as_slice(), (0, 1, 0)),
+        (["low", "retries"].as_slice(), (0, 0, 0)),
+    ] {
+        let new = member("new", &[]).grain_kind(ranges(fields));
+        let node = replace(raised_range().await, new).await;
+        let numbers = node.grain::<Range>(1).numbers().await;
+        assert_eq!(numbers, Ok(expected), "{fields:?}");
+        node.shutdown().await;
+    }
+}
+
+#[tokio::test]
+async fn renamed_field_keeps_its_value() {
+    let kind = GrainKind::<RenamedRange>::new(|_| RenamedRange { low: 0, top: 0 })
+        .migrate(|range| &mut range.low)
+        .migrate(|range| &mut range.top);
+    let node = replace(raised_range().await, member("new", &[]).grain_kind(kind)).await;
+    assert_eq!(node.grain::<RenamedRange>(1).numbers().await, Ok((0, 1, 0)));
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn carried_value_reaches_its_field_in_a_later_release() {
+    let host = |name: &str, fields: &[&str]| member(name, &[]).grain_kind(ranges(fields));
+    let mut node = host("first", &["low"]).start().await.unwrap();
+    node = replace(node, host("with", &["low", "high"])).await;
+    assert_eq!(node.grain::<Range>(1).raise().await, Ok(1));
+    node = replace(node, host("rolled-back", &["low"])).await;
+    node = replace(node, host("later", &["low", "retries", "high"])).await;
+    assert_eq!(node.grain::<Range>(1).numbers().await, Ok((0, 1, 0)));
+    node.shutdown().await;
 }
 
 #[tokio::test]
