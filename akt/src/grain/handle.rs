@@ -353,8 +353,8 @@ impl GrainsBuilder {
     /// data, or the [migrated](GrainKind::migrate) fields of the running nodes.
     ///
     /// The start records what it has accepted, so later starts pass without this setting. A durable
-    /// actor needs the setting until it has stored data of its own. A kind whose codec
-    /// [leaves out a migrated field](GrainsError::MigratedCodec) needs it on every start.
+    /// actor needs the setting until it has stored data of its own. A kind that
+    /// [migrates a value with a codec](GrainsError::MigratedCodec) needs `Kind/codecs` on every start.
     pub fn accept_schema(mut self, name: impl Into<String>) -> Self {
         let name = name.into();
         #[cfg(feature = "persistence")]
@@ -457,22 +457,6 @@ impl GrainsBuilder {
         super::durable::hosts::start(&self.cluster, &kinds, with_home);
     }
 
-    /// Fails if a codec is known to leave out a part of a migrated field. A refusal in the handoff could not keep
-    /// the grain on its node.
-    fn check_migrated_codecs(&self) -> Result<(), GrainsError> {
-        for &(name, ref types) in &self.migrated {
-            if self.accepted.contains(name) {
-                continue;
-            }
-            let mut checks = types.iter().copied().flat_map(WireType::serde_type_checks);
-            if let Some(problem) = checks.find_map(|check| check().err()) {
-                let problem = problem.to_string();
-                return Err(GrainsError::MigratedCodec { name, problem });
-            }
-        }
-        Ok(())
-    }
-
     /// Starts the service and announces its kinds. Calls can be made at once.
     ///
     /// # Errors
@@ -480,7 +464,6 @@ impl GrainsBuilder {
     /// type.
     pub(crate) fn start(mut self) -> Result<Grains, GrainsError> {
         self.invalid.take().map_or(Ok(()), Err)?;
-        self.check_migrated_codecs()?;
         let weight = self.hosting.weight;
         if !(1..=limits::NODE_WEIGHT_MAX).contains(&weight) {
             return Err(GrainsError::InvalidWeight { weight });
@@ -576,15 +559,16 @@ pub enum GrainsError {
         /// The name of the field.
         field: &'static str,
     },
-    /// A codec could lose a part of a [migrated](GrainKind::migrate) field.
+    /// A codec, `via(… = serde)` or `via(… = text)` writes a part of a [migrated](GrainKind::migrate) field. akt can
+    /// tell neither whether that code keeps every value, nor whether it reads the values of another release.
     #[error(
         "`{name}` could lose migrated state in a handoff: {problem}; migrate a `#[message]` type \
-         without a codec, or give that state up with `accept_schema({name:?})`"
+         without a codec, or accept that risk with `accept_schema(\"{name}/codecs\")`"
     )]
     MigratedCodec {
         /// The name of the kind.
         name: &'static str,
-        /// The type, and what its codec leaves out.
+        /// The migrated type, and the format of that part.
         problem: String,
     },
     /// The node could not read a [migrated](GrainKind::migrate) field of a running node's grains.

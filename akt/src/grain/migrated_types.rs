@@ -1,5 +1,5 @@
 //! Refuses the start of a node that could not read the [migrated](super::GrainKind::migrate) fields of the running
-//! nodes' grains, or that has renamed their kind.
+//! nodes' grains, that has renamed their kind, or that migrates a value whose format akt cannot examine.
 //!
 //! Those fields are in no store, so the running nodes describe their types. Each also remembers the types of the
 //! nodes that it has started beside. Types that have run in the cluster pass, which allows a restart and a rollback.
@@ -24,6 +24,8 @@ const EARLIER_RELEASES: usize = 8;
 
 impl GrainsBuilder {
     pub(crate) async fn check_migrated_types(mut self) -> Result<Self, GrainsError> {
+        self.check_migrated_codecs()?;
+
         let mut own = Vec::new();
         for kind in &self.kinds {
             if let Some(migration) = &kind.migration {
@@ -82,6 +84,25 @@ impl GrainsBuilder {
             self.hosting.migrated.push(types);
         }
         Ok(self)
+    }
+
+    /// Fails if a codec could lose a migrated value, since a refusal in the handoff could not keep the grain on its node.
+    ///
+    /// The acceptance is permanent, so it has a name of its own. The kind's name would turn off its other checks.
+    fn check_migrated_codecs(&self) -> Result<(), GrainsError> {
+        for &(name, ref types) in &self.migrated {
+            if self.accepted.contains(&format!("{name}/codecs")) {
+                continue;
+            }
+            for ty in types {
+                if let Some(format) = ty.opaque_format() {
+                    let ty = ty.rust_name;
+                    let problem = format!("akt cannot check the {format} format inside `{ty}`");
+                    return Err(GrainsError::MigratedCodec { name, problem });
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Fails if a kind is new to the cluster, and resembles a running one that this node does not register.

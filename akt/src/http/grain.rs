@@ -27,7 +27,7 @@ use crate::base::time;
 use crate::grain::{EarlyRefusal, Grain, GrainExt, Grains};
 use crate::system::ActorSystem;
 use crate::wire::json::{Field, Fields};
-use crate::wire::{AlignedBuffer, Encoding, GrainKey, Method, ReadBack};
+use crate::wire::{AlignedBuffer, Encoding, GrainKey, Method, ReadBack, WireType};
 
 pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operation {
     let method = handler.method;
@@ -42,8 +42,8 @@ pub(super) fn operation<G: Grain>(api: &mut Api, handler: &HttpMethod) -> Operat
     let coded = CodedArguments::find(&api.shapes, &arguments, handler.is_stream);
     // A decoded message would be encoded again for another node, which could change or refuse what serde has read.
     let mut types = handler.arguments.iter().map(|argument| argument.ty);
-    let stays_encoded = !coded.is_empty()
-        || (!handler.is_stream && types.any(|ty| !ty.serde_type_checks().is_empty()));
+    let stays_encoded =
+        !coded.is_empty() || (!handler.is_stream && types.any(WireType::has_serde_codec));
     Operation {
         docs: handler.docs,
         verbs: if handler.is_get {

@@ -76,9 +76,9 @@ pub trait MessageCodec<T> {
     /// Fails if the input is not a valid `T`.
     fn decode(bytes: &[u8]) -> Result<T, CodecError>;
 
-    /// Examines `T` without a value, if the codec lets a type leave fields out.
+    /// What writes the values.
     #[doc(hidden)]
-    const TYPE_CHECK: Option<TypeCheck> = None;
+    const KIND: CodecKind = CodecKind::Other;
 
     /// Whether values are addresses. An address has one encoding, and decoding it has side effects.
     #[doc(hidden)]
@@ -189,8 +189,17 @@ pub trait MessageCodec<T> {
     }
 }
 
-/// Fails if a codec is known to leave out a field of a type.
-pub(crate) type TypeCheck = fn() -> Result<(), CodecError>;
+/// What writes the values of a codec.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CodecKind {
+    /// The type's serde impls write them.
+    Serde,
+    /// Nothing is written, because the field is declared to be no part of its message.
+    Skip,
+    /// Any other code writes them.
+    Other,
+}
 
 /// The fields in a value that its codec reads, but never writes.
 #[doc(hidden)]
@@ -408,8 +417,12 @@ pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     if !<T::Codec as MessageCodec<T>>::IS_ADDRESS {
         schema.note_check();
     }
-    let type_check = <T::Codec as MessageCodec<T>>::TYPE_CHECK;
-    schema.type_checks.extend(type_check);
+
+    let kind = <T::Codec as MessageCodec<T>>::KIND;
+    schema.has_serde_codec |= kind == CodecKind::Serde;
+    if kind != CodecKind::Skip && <T::Codec as MessageCodec<T>>::may_skip_data() {
+        schema.opaque_format = Some(<T::Codec as MessageCodec<T>>::NAME);
+    }
 }
 
 /// `Schema::put` of a type with a codec.

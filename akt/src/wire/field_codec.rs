@@ -7,7 +7,7 @@ use rkyv::ser::{Allocator, Writer};
 use rkyv::with::{ArchiveWith, DeserializeWith, SerializeWith};
 use rkyv::{Archive, Place, Serialize};
 
-use crate::wire::coded::{TypeCheck, deserialize_by, put_by, serialize_by, take_by};
+use crate::wire::coded::{CodecKind, deserialize_by, put_by, serialize_by, take_by};
 use crate::wire::{
     ArchivedCoded, Carries, CodecError, Coded, CodedResolver, MessageCodec, NamedError,
     NamedReader, NamedWriter, Schema, SchemaWriter, describe_coded, put_coded, resolve_coded,
@@ -35,6 +35,7 @@ pub struct SkipCodec;
 impl<T: Default> MessageCodec<T> for SkipCodec {
     // It writes JSON, so that the HTTP API and the operators' tools can show the field.
     const NAME: &'static str = "json";
+    const KIND: CodecKind = CodecKind::Skip;
 
     fn encode(_: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         out.extend_from_slice(b"null");
@@ -53,7 +54,7 @@ pub struct CodedField<C, T>(pub(super) T, PhantomData<fn() -> C>);
 impl<C: MessageCodec<T>, T> MessageCodec<Self> for CodedField<C, T> {
     const NAME: &'static str = C::NAME;
     const STRUCTURE: Option<super::document::Structure> = C::STRUCTURE;
-    const TYPE_CHECK: Option<TypeCheck> = C::TYPE_CHECK;
+    const KIND: CodecKind = C::KIND;
 
     fn encode(value: &Self, out: &mut Vec<u8>) -> Result<(), CodecError> {
         C::encode(&value.0, out)

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::wire::adapter::Condition;
 use crate::wire::check::without_checks;
 use crate::wire::coded::{
-    FieldType, MadeUp, TypeCheck, UnwrittenField, WrittenField, changed, incomparable,
+    CodecKind, FieldType, MadeUp, UnwrittenField, WrittenField, changed, incomparable,
     partly_shown, unwritten,
 };
 use crate::wire::contents::secret_fields;
@@ -382,7 +382,7 @@ where
     const NAME: &'static str = C::NAME;
     const IS_ADDRESS: bool = C::IS_ADDRESS;
     const STRUCTURE: Option<Structure> = C::STRUCTURE;
-    const TYPE_CHECK: Option<TypeCheck> = C::TYPE_CHECK;
+    const KIND: CodecKind = C::KIND;
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         C::encode(value, out)

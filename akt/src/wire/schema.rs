@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use rkyv::{Archive, Deserialize, Serialize, bytecheck::CheckBytes};
 
 use crate::base::limits::WIRE_DEPTH;
-use crate::wire::coded::TypeCheck;
 use crate::wire::serde_info::SerdeOutline;
 use crate::wire::{
     NamedError, NamedReader, NamedWriter, Part, Wire, WireDecoder, WireEncoder, WireValidator,
@@ -146,8 +145,11 @@ pub struct SchemaWriter {
     deep: bool,
     /// Whether a part of the type has a custom codec.
     has_codec: bool,
-    /// One for each part that serde writes.
-    pub(super) type_checks: Vec<TypeCheck>,
+    /// Whether serde writes a part of the type.
+    pub(super) has_serde_codec: bool,
+    /// The format of a part whose contents are not described, and which may not keep every value.
+    #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
+    pub(super) opaque_format: Option<&'static str>,
     pub(super) may_show_redacted: bool,
     /// Whether a part of the type declares a check.
     pub(super) has_check: bool,
@@ -181,6 +183,8 @@ pub(crate) struct Outline {
     pub(crate) length: Option<u64>,
     /// The version of a message, if it is above 1.
     pub(crate) version: Option<u32>,
+    /// The `from` type, which reads the earlier versions.
+    pub(crate) previous: Option<WireType>,
     /// Whether a codec writes the type.
     pub(crate) is_coded: bool,
     /// The fields of a struct, or each variant of an enum followed by its fields.
@@ -264,12 +268,20 @@ impl WireType {
         schema.skips_data
     }
 
-    /// Returns a check for each part of the type that serde writes.
-    #[cfg(feature = "cluster")]
-    pub(crate) fn serde_type_checks(self) -> Vec<TypeCheck> {
+    /// Returns `true` if serde writes a part of the type.
+    #[cfg(feature = "http")]
+    pub(crate) fn has_serde_codec(self) -> bool {
         let mut schema = SchemaWriter::default();
         (self.describe)(&mut schema);
-        schema.type_checks
+        schema.has_serde_codec
+    }
+
+    /// Returns the format of a part that is written by code which akt cannot examine.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn opaque_format(self) -> Option<&'static str> {
+        let mut schema = SchemaWriter::default();
+        (self.describe)(&mut schema);
+        schema.opaque_format
     }
 
     /// Returns `true` if the type has a field with one of `names`: `title|item`.
@@ -382,6 +394,14 @@ impl SchemaWriter {
             }
             self.tag(Tag::Version);
             self.number(version.into());
+        }
+    }
+
+    /// Records the `from` type of the next type. This is not part of the description.
+    #[doc(hidden)]
+    pub fn annotate_previous<T: Schema>(&mut self) {
+        if let Some(outline) = self.unnamed_outline() {
+            outline.previous = Some(WireType::of::<T>());
         }
     }
 

@@ -1,7 +1,7 @@
 //! Describes a type to another node, which can then tell whether it would read the type's values.
 //!
 //! The schema check decodes stored values instead. Use this where the values are out of reach. It reports a type
-//! that cannot read every possible value. It sees neither the inside of a codec, nor the `from` type of a version.
+//! that cannot read every possible value. It does not see the inside of a codec.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +21,8 @@ pub(crate) struct ShapePart {
     form: Form,
     name: String,
     version: u32,
+    /// The `from` type, which reads the earlier versions.
+    previous: Option<usize>,
     /// The name of the codec that writes the type, or else empty.
     codec: String,
     /// The contents of a container.
@@ -126,6 +128,7 @@ impl TypeShape {
         };
         if is_message {
             part.variants = self.add_members(&outline, messages);
+            part.previous = outline.previous.map(|it| self.add(it, messages));
         } else if !outline.is_coded {
             let contents = outline.parts.iter();
             part.contents = contents.map(|it| self.add(*it, messages)).collect();
@@ -226,8 +229,15 @@ fn compare(
                 pending.extend(contents().zip(sent_contents()));
             }
         }
-        // An earlier version is read by the `from` type, which the description lacks.
-        (Form::Struct | Form::Enum, Form::Struct | Form::Enum) if own.version > sent.version => {}
+        (Form::Struct | Form::Enum, Form::Struct | Form::Enum) if own.version > sent.version => {
+            let Some(previous) = own.previous else {
+                let version = sent.version;
+                return Err(format!(
+                    "`{name}` cannot read version {version}; name that version's type in `from(…)`"
+                ));
+            };
+            pending.push((previous, positions.1));
+        }
         (form, sent_form) if form != sent_form => {
             let sent = &sent.name;
             return Err(format!(
@@ -245,17 +255,16 @@ fn compare(
     Ok(())
 }
 
-/// Returns `true` if a message has gained, lost or changed its codec, and has no new version that converts it.
+/// Returns `true` if a message has gained, lost or changed its codec. A `from` type cannot convert such a value.
 fn has_other_codec(own: &ShapePart, sent: &ShapePart) -> bool {
     let is_plain = |part: &ShapePart| matches!(part.form, Form::Struct | Form::Enum);
-    let is_changed = match (own.codec.is_empty(), sent.codec.is_empty()) {
+    match (own.codec.is_empty(), sent.codec.is_empty()) {
         (true, true) => false,
         (true, false) => is_plain(own),
         (false, true) => is_plain(sent),
         // Two types of times or of references may read each other's text.
         (false, false) => own.name == sent.name && own.codec != sent.codec,
-    };
-    is_changed && own.version <= sent.version
+    }
 }
 
 /// Returns `true` if `own` reads only some values of `sent`, whatever their contents are.

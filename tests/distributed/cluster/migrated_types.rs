@@ -36,7 +36,8 @@ macro_rules! release {
 
             pub const RELEASE: Release = Release {
                 host: |node| {
-                    node.grain_kind(GrainKind::<Meter>::default().migrate(|meter| &mut meter.window))
+                    let kind = GrainKind::<Meter>::default().migrate(|meter| &mut meter.window);
+                    node.grain_kind(kind).accept_schema("Meter/codecs")
                 },
                 add: |node, key, sample| {
                     let meter = node.grain::<Meter>(key);
@@ -212,6 +213,25 @@ release!(converted, total,
     }
 );
 
+release!(misconverted, total,
+    #[message(part, name = "Window")] struct WindowV1 { sum: u32 }
+    #[message(version = 2, from(WindowV1))] #[derive(Default)] struct Window { total: u64 }
+    impl From<WindowV1> for Window {
+        fn from(old: WindowV1) -> Self {
+            Self { total: old.sum.into() }
+        }
+    }
+);
+release!(
+    unconverted,
+    sum,
+    #[message(version = 2)]
+    #[derive(Default)]
+    struct Window {
+        sum: u64,
+    }
+);
+
 release!(
     peaked,
     peak,
@@ -297,6 +317,11 @@ async fn change_that_loses_state_is_refused() {
         (narrow::RELEASE, "`u8` cannot hold every value of `u64`"),
         (signed::RELEASE, "`i32` cannot hold every value of `u32`"),
         (coded::RELEASE, "keep the codec"),
+        (
+            misconverted::RELEASE,
+            "`u32` cannot hold every value of `u64`",
+        ),
+        (unconverted::RELEASE, "cannot read version 1"),
         (renamed_kind::RELEASE, r#"keep the name "Meter""#),
         (moved_kind::RELEASE, r#"keep the name "Meter""#),
     ]

@@ -1,8 +1,7 @@
 //! A kind carries every field that `migrate` selects, and the schema lock lists their types. A node does not start
-//! if a codec is known to lose a part of such a field.
+//! if a codec could lose a part of such a field.
 
-use std::collections::BTreeMap;
-use std::marker::PhantomData;
+use std::collections::LinkedList;
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -53,7 +52,9 @@ fn meters() -> GrainKind<Meter> {
 
 #[test]
 fn handoff_carries_both_fields_beside_one_that_is_refused() {
-    let mut sim = Simulation::new(1, 2, |_, node| node.grain_kind(meters()));
+    let mut sim = Simulation::new(1, 2, |_, node| {
+        node.grain_kind(meters()).accept_schema("Meter/codecs")
+    });
     sim.start_all();
     sim.run_on(0, async |node| {
         for key in 0..20 {
@@ -84,91 +85,25 @@ async fn lock_lists_only_the_migrated_types() {
     assert!(!plain.contains("Window"), "{plain}");
 }
 
-/// Stands for a type of another crate that never writes its secret.
-#[derive(Serialize, Deserialize)]
-struct Login {
-    address: IpAddr,
-    #[serde(default, skip_serializing, rename = "password")]
-    _password: String,
-}
-
-/// Its first variant contains the enum.
-#[derive(Serialize, Deserialize)]
-enum Tree<T> {
-    Pair(Box<Self>, Box<Self>),
-    Empty,
-    Leaves {
-        by_name: BTreeMap<String, Option<T>>,
-    },
-}
-
-#[derive(Serialize, Deserialize)]
-struct Receipt {
-    #[serde(skip_deserializing)]
-    number: u64,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(tag = "type")]
-enum Tagged {
-    Known { id: u64 },
-}
-
-#[derive(Serialize, Deserialize)]
-struct Flattened {
-    #[serde(flatten)]
-    counts: BTreeMap<String, u64>,
-}
-
-/// It reads none of akt's samples.
-#[derive(Serialize, Deserialize)]
-#[serde(try_from = "String")]
-struct Token(String);
-
-impl TryFrom<String> for Token {
-    type Error = &'static str;
-
-    fn try_from(text: String) -> Result<Self, &'static str> {
-        let is_token = text.starts_with("token-");
-        is_token.then_some(Self(text)).ok_or("no token")
-    }
-}
-
-/// It has many of serde's options, but loses nothing.
-#[derive(Serialize, Deserialize)]
-#[serde(tag = "type", rename_all = "camelCase")]
-struct Profile {
-    #[serde(alias = "ip")]
-    last_address: IpAddr,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    friends: Vec<Self>,
-    token: Option<Token>,
-    age: Duration,
-    details: serde_json::Value,
-    #[serde(skip)]
-    _cache: u8,
-    #[serde(default, skip_serializing)]
-    _marker: PhantomData<u8>,
-}
+#[message]
+struct WithSerde(#[message(via(IpAddr = serde))] IpAddr);
 
 #[message]
-struct WithLogins(#[message(codec = json)] Vec<Tree<Login>>);
+struct WithText(#[message(via(IpAddr = text))] IpAddr);
 
 #[message]
-struct WithReceipt(#[message(via(Receipt = serde))] Receipt);
+struct WithCbor(#[message(codec = cbor)] u64);
 
-#[message(codec = cbor)]
-#[derive(Serialize, Deserialize)]
-struct WithTagged(Tagged);
-
+/// akt itself writes each of these.
 #[message]
-struct WithFlattened(#[message(codec = json)] Flattened);
-
-#[message]
-struct WithToken(#[message(codec = json)] (Token, u64));
-
-#[message]
-struct WithProfiles(#[message(codec = json)] Tree<Profile>, serde_json::Value);
+struct Lossless {
+    meter: MeterRef,
+    details: Option<serde_json::Value>,
+    #[message(via(LinkedList = list))]
+    samples: LinkedList<u64>,
+    #[message(codec = skip)]
+    cache: Vec<u8>,
+}
 
 /// Returns why a node that migrates an `S` does not start.
 async fn refusal<S: Wire>() -> Option<String> {
@@ -184,25 +119,31 @@ async fn refusal<S: Wire>() -> Option<String> {
 }
 
 #[tokio::test]
-async fn start_is_refused_only_if_a_codec_skips_a_field() {
+async fn start_is_refused_only_if_akt_cannot_check_a_format() {
     for (refusal, expected) in [
-        (refusal::<Option<WithLogins>>().await, "keep `password`"),
-        (refusal::<WithReceipt>().await, "keep `number`"),
+        (refusal::<Option<Ratio>>().await, "the json format"),
+        (refusal::<WithSerde>().await, "the json format"),
+        (refusal::<WithText>().await, "the text format"),
+        (refusal::<WithCbor>().await, "the cbor format"),
     ] {
         let is_right = refusal.as_ref().is_some_and(|it| it.contains(expected));
         assert!(is_right, "{expected}: {refusal:?}");
     }
-    assert_eq!(refusal::<WithProfiles>().await, None);
-    assert_eq!(refusal::<WithTagged>().await, None);
-    assert_eq!(refusal::<WithFlattened>().await, None);
-    assert_eq!(refusal::<WithToken>().await, None);
+    assert_eq!(refusal::<Window>().await, None);
+    assert_eq!(refusal::<Lossless>().await, None);
 }
 
 #[tokio::test]
-async fn accepted_kind_starts_although_its_codec_skips_a_field() {
-    let kind =
-        GrainKind::<Meter>::default().migrate::<WithReceipt>(|_| unreachable!("no grain moves"));
-    let node = Node::builder("meters").grain_kind(kind);
-    let node = node.accept_schema("Meter").start().await;
-    node.expect("the kind is accepted").shutdown().await;
+async fn codecs_are_accepted_by_the_name_that_the_error_gives() {
+    let node = |name: &str| {
+        Node::builder("meters")
+            .grain_kind(meters())
+            .accept_schema(name)
+    };
+    let error = node("Meter").start().await.unwrap_err().to_string();
+    assert!(
+        error.contains(r#"accept_schema("Meter/codecs")"#),
+        "{error}"
+    );
+    node("Meter/codecs").start().await.unwrap().shutdown().await;
 }

@@ -349,7 +349,8 @@ fn described(model: &Message) -> TokenStream {
     let name = &model.wire_name;
     let version = (model.version() > 1).then(|| {
         let version = Literal::u32_unsuffixed(model.version());
-        quote!(__schema.version(#version);)
+        let previous = model.from.iter().map(|(_, before)| before);
+        quote!(__schema.version(#version); #(__schema.annotate_previous::<#previous>();)*)
     });
     match &model.shape {
         Shape::Struct(fields) => {

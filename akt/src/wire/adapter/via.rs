@@ -38,7 +38,7 @@ pub struct Parsed<T>(T);
 impl<T: Display + FromStr<Err: Display> + Send + 'static> TextForm for Parsed<T> {
     // It differs from the name of `String`, so that the schema check parses the stored strings.
     const NAME: &'static str = "parsed string";
-    const MAY_HAVE_CHECK: bool = true;
+    const IS_OPAQUE: bool = true;
 
     fn to_text(&self) -> String {
         self.0.to_string()

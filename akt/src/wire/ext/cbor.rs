@@ -7,7 +7,7 @@ use serde::de::DeserializeOwned;
 use super::nulls::{check_somes, visit_parts};
 use super::sorted::Sorted;
 use crate::wire::check::without_checks;
-use crate::wire::coded::{FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField, WrittenField};
+use crate::wire::coded::{CodecKind, FieldType, MadeUp, Unwritten, UnwrittenField, WrittenField};
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::{Cbor, CodecError, MessageCodec, NamedWriter};
 
@@ -25,7 +25,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Cbor {
         write,
         blanks: &[&[NULL], &[0xf4], &[0], &[0xf9, 0, 0], &[0x60], &[0x40]],
     });
-    const TYPE_CHECK: Option<TypeCheck> = Some(super::unwritten::check_type::<Self, T>);
+    const KIND: CodecKind = CodecKind::Serde;
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let hidden = visit_parts(value)?;

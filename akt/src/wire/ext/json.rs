@@ -18,7 +18,7 @@ use crate::wire::adapter::via::ViaSerde;
 use crate::wire::adapter::{Adapter, ByRef, Condition, Leaf};
 use crate::wire::check::without_checks;
 use crate::wire::coded::{
-    FieldType, MadeUp, TypeCheck, Unwritten, UnwrittenField, WrittenField, put_by,
+    CodecKind, FieldType, MadeUp, Unwritten, UnwrittenField, WrittenField, put_by,
 };
 use crate::wire::document::{Document, Member, Structure};
 use crate::wire::probed::{ComparedBy, Compares, Probed, Visits};
@@ -34,7 +34,7 @@ impl<T: Serialize + DeserializeOwned> MessageCodec<T> for Json {
         write,
         blanks: &[NULL, b"false", b"0", b"0.0", b"\"\""],
     });
-    const TYPE_CHECK: Option<TypeCheck> = Some(super::unwritten::check_type::<Self, T>);
+    const KIND: CodecKind = CodecKind::Serde;
 
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let hidden = hidden_somes(value, Floats::Finite, JSON_CODEC_DEPTH)?;

@@ -7,8 +7,6 @@ mod compare;
 #[cfg(any(feature = "cbor", feature = "json"))]
 mod complaints;
 #[cfg(any(feature = "cbor", feature = "json"))]
-mod examples;
-#[cfg(any(feature = "cbor", feature = "json"))]
 mod hidden;
 #[cfg(feature = "json")]
 mod json;

@@ -16,8 +16,8 @@ pub trait TextForm: Sized + Send + 'static {
     /// The name in descriptions. It is part of fingerprints and must never change.
     const NAME: &'static str;
 
-    /// Whether the type can be a message with a check.
-    const MAY_HAVE_CHECK: bool = false;
+    /// Whether the type's own `Display` and `FromStr` write it. It can then be a message with a check.
+    const IS_OPAQUE: bool = false;
 
     /// Formats the value without loss.
     fn to_text(&self) -> String;
@@ -87,8 +87,9 @@ impl<T: TextForm, D: Fallible<Error: Source> + ?Sized> Deserialize<AsText<T>, D>
 impl<T: TextForm> Schema for AsText<T> {
     fn describe(schema: &mut SchemaWriter) {
         schema.primitive(T::NAME);
-        if T::MAY_HAVE_CHECK {
+        if T::IS_OPAQUE {
             schema.note_check();
+            schema.opaque_format = Some("text");
         }
     }
 

@@ -20,12 +20,10 @@ use serde::de::{
 
 use super::compare::{Fields, Value, to_value};
 use super::complaints::Error;
-use super::examples::examples;
 use super::hidden::{self, Edit, Key, Site, SiteId};
 use super::sample::Sample;
 use crate::wire::check::without_checks;
 use crate::wire::coded::{FieldType, Unwritten, UnwrittenField};
-use crate::wire::{CodecError, MessageCodec};
 
 pub(super) fn unwritten_fields<T: Serialize + DeserializeOwned>(value: &T) -> Unwritten {
     // The codec reports a value that cannot be written or read.
@@ -100,28 +98,6 @@ pub(super) fn field_type<T: Serialize + DeserializeOwned>(
     }
 }
 
-/// Fails if serde does not both write and read a field in the examples of a `T`. The parts that no example has
-/// are left to the comparison of each value.
-pub(super) fn check_type<C: MessageCodec<T>, T: Serialize + DeserializeOwned>()
--> Result<(), CodecError> {
-    let codec = C::NAME;
-    let name = type_name::<T>();
-    for example in examples::<T>() {
-        let Ok(written) = to_value(&example) else {
-            continue;
-        };
-        let notes = RefCell::default();
-        drop(read::<T>(&written, &notes, None));
-        let Notes { found, unread, .. } = notes.into_inner();
-        let mut unwritten = found.fields.into_iter();
-        let unwritten = unwritten.find(|field| field_type(&example, *field) != FieldType::Empty);
-        if let Some(field) = unwritten.map(|field| field.name).or(unread) {
-            return Err(format!("the {codec} codec does not keep `{field}` in a `{name}`").into());
-        }
-    }
-    Ok(())
-}
-
 fn read<T: DeserializeOwned>(
     value: &Value,
     notes: &RefCell<Notes>,
@@ -143,8 +119,6 @@ struct Notes {
     found: Unwritten,
     /// The structs whose lists of names are hidden.
     sites: BTreeMap<SiteId, Site>,
-    /// A field that is written, but never read.
-    unread: Option<&'static str>,
     /// The type of the supplied field.
     supplied: Option<Layout>,
 }
@@ -242,19 +216,13 @@ impl<'a> Reader<'a> {
     ) -> Result<V::Value, Error> {
         match self.value {
             // A type that is read through another one may accept more than it contains.
-            Value::Fields(written) if written.owner == owner => {
-                let mut fields = written.named.iter();
-                if let Some(field) = fields.find(|it| !it.is_tag && !read.contains(&it.name)) {
-                    self.notes.borrow_mut().unread = Some(field.name);
-                }
-                visitor.visit_map(FieldReader {
-                    entries: self.entries(written),
-                    written,
-                    unchecked: read,
-                    reader: self,
-                    sample: None,
-                })
-            }
+            Value::Fields(written) if written.owner == owner => visitor.visit_map(FieldReader {
+                entries: self.entries(written),
+                written,
+                unchecked: read,
+                reader: self,
+                sample: None,
+            }),
             Value::Fields(written) => visitor.visit_map(self.entries(written)),
             _ => self.deserialize_any(visitor),
         }
