@@ -84,7 +84,7 @@ impl Backend {
         let entity = layout::entity(&deletion)?;
         let after = layout::number(&deletion, "after")?;
         let to = layout::number(&deletion, "to")?;
-        let offsets = self.read_by_all(session, &entity.kind).await?;
+        let offsets = self.read_by_all(session, &entity.kind, &[]).await?;
         let read = offsets
             .get(usize::from(entity.slice()))
             .copied()

@@ -81,11 +81,12 @@ impl Backend {
         found.iter().map(projection).collect()
     }
 
-    /// Returns the position up to which all projections of `kind` have read each slice.
+    /// Returns the position up to which all projections of `kind` but the `ignored` ones have read each slice.
     pub(crate) async fn read_by_all(
         &self,
         transaction: &mut ClientSession,
         kind: &str,
+        ignored: &[String],
     ) -> Result<Positions, StoreError> {
         let filter = doc! { "kind": kind };
         let readers = self
@@ -93,7 +94,11 @@ impl Backend {
             .await?;
         let mut lowest = [u64::MAX; SLICES as usize];
         for reader in readers {
-            for (lowest, offset) in lowest.iter_mut().zip(projection(&reader)?.offsets) {
+            let reader = projection(&reader)?;
+            if ignored.contains(&reader.name) {
+                continue;
+            }
+            for (lowest, offset) in lowest.iter_mut().zip(reader.offsets) {
                 *lowest = offset.min(*lowest);
             }
         }
@@ -132,13 +137,14 @@ impl Backend {
         &self,
         session: &mut ClientSession,
         kind: &str,
+        ignored: &[String],
         limit: usize,
     ) -> Result<usize, StoreError> {
         let Some(first) = self.fetch_in(session, any_expired(kind)).await?.pop() else {
             return Ok(0);
         };
         let mut clauses = Vec::new();
-        for (slice, read) in (0..SLICES).zip(self.read_by_all(session, kind).await?) {
+        for (slice, read) in (0..SLICES).zip(self.read_by_all(session, kind, ignored).await?) {
             let position = doc! { "$lte": int(read) };
             clauses.push(doc! { "is_expired": true, "kind": kind, "slice": int(slice), "position": position });
         }
@@ -316,14 +322,21 @@ impl ProjectionStore for Backend {
         })
     }
 
-    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+    fn purge<'a>(
+        &'a self,
+        kind: &'a str,
+        ignored: &'a [String],
+        limit: usize,
+    ) -> StoreFuture<'a, usize> {
         Box::pin(async move {
             if self.fetch(any_expired(kind)).await?.is_empty() {
                 return Ok(0);
             }
             let mut transaction = self.transaction().await?;
             loop {
-                let result = self.purge_in(transaction.begin().await?, kind, limit).await;
+                let result = self
+                    .purge_in(transaction.begin().await?, kind, ignored, limit)
+                    .await;
                 if let Some(count) = transaction.finish(result).await? {
                     return Ok(count);
                 }

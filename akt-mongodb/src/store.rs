@@ -393,10 +393,16 @@ impl ProjectionStore for MongoStore {
         })
     }
 
-    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+    fn purge<'a>(
+        &'a self,
+        kind: &'a str,
+        ignored: &'a [String],
+        limit: usize,
+    ) -> StoreFuture<'a, usize> {
         let kind = kind.to_owned();
+        let ignored = ignored.to_vec();
         self.run(Needs::AllShards, Commits, move |backend| async move {
-            backend.purge(&kind, limit).await
+            backend.purge(&kind, &ignored, limit).await
         })
     }
 

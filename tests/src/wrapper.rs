@@ -197,7 +197,7 @@ impl ProjectionStore for Wrapper {
         Store::projections;
         fn heads<'a>(kind: &'a str) -> Positions;
         fn save_on_timeline<'a>(write: ProjectionWrite, timeline: Option<u64>) -> SaveOutcome;
-        fn purge<'a>(kind: &'a str, limit: usize) -> usize;
+        fn purge<'a>(kind: &'a str, ignored: &'a [String], limit: usize) -> usize;
         fn histories<'a>(kind: &'a str, from: &'a [u8], limit: usize) -> Vec<EntityHistory>;
         fn query<'a>(statement: Statement) -> Vec<Vec<Value>>;
     }

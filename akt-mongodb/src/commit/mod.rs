@@ -155,7 +155,7 @@ impl Backend {
         let found = self.fetch_headers(session, ids).await?;
         let mut read_by_all = BTreeMap::new();
         for kind in group.trimmed_kinds() {
-            let positions = self.read_by_all(session, &kind).await?;
+            let positions = self.read_by_all(session, &kind, &[]).await?;
             read_by_all.insert(kind, positions);
         }
         let claims = group.writes().flat_map(unique::claims).collect();

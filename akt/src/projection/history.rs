@@ -1,6 +1,8 @@
 //! Checks whether a kind's events are all stored, so that a build can read them from the start, and whether deleted
 //! events wait for a projection.
 
+use std::collections::HashSet;
+
 use crate::actor::StoreError;
 use crate::base::limits::PROJECTION_BATCH;
 use crate::persistence::Store;
@@ -32,43 +34,38 @@ pub(super) async fn of_kind(store: &dyn Store, kind: &str) -> Result<History, St
     }
 }
 
-/// Returns the start of each of `ranges` that has only expired events, which only a projection keeps in the store.
+/// Returns `true` if an event in `ranges` has expired, so that only a projection keeps it in the store.
 ///
 /// [`History`] cannot tell, because `Deleted` also covers an entity whose later events have expired.
-pub(super) async fn expired_prefixes(
+pub(super) async fn has_expired(
     store: &dyn Store,
     kind: &str,
     ranges: &[SliceRange],
-) -> Result<Vec<SliceRange>, StoreError> {
-    let mut prefixes = Vec::new();
+) -> Result<bool, StoreError> {
     if of_kind(store, kind).await? == History::Complete {
-        return Ok(prefixes);
+        return Ok(false);
     }
 
     for range in ranges {
-        let mut to = range.after;
-        'slice: while to < range.to {
-            let rest = [SliceRange {
-                after: to,
-                ..*range
-            }];
+        let mut after = range.after;
+        while after < range.to {
+            let rest = [SliceRange { after, ..*range }];
             let events = bounded(store.slice_events(kind, &rest, PROJECTION_BATCH)).await?;
-            if events.is_empty() {
-                break;
-            }
+            after = events.last().map_or(range.to, |last| last.position);
+
+            // An entity's oldest events expire first, and a read by entity omits the expired ones.
+            let mut checked = HashSet::new();
             for event in &events {
-                // A read by entity omits the expired events.
+                if !checked.insert(&*event.entity.key) {
+                    continue;
+                }
                 let previous = event.number.saturating_sub(1);
                 let kept = bounded(store.events(&event.entity, previous, 1)).await?;
-                if kept.first().is_some_and(|kept| kept.number == event.number) {
-                    break 'slice;
+                if kept.first().is_none_or(|kept| kept.number != event.number) {
+                    return Ok(true);
                 }
-                to = event.position;
             }
         }
-        if to > range.after {
-            prefixes.push(SliceRange { to, ..*range });
-        }
     }
-    Ok(prefixes)
+    Ok(false)
 }

@@ -386,6 +386,8 @@ async fn keep_purging(journal: &Journal, store: &dyn Store, kind: &str) {
 
 /// Deletes the events that retention had to keep until they were read.
 pub(super) async fn purge(store: &dyn Store, kind: &str) -> Result<(), StoreError> {
-    while bounded(store.projections().purge(kind, PROJECTION_BATCH)).await? >= PROJECTION_BATCH {}
+    while bounded(store.projections().purge(kind, &[], PROJECTION_BATCH)).await? >= PROJECTION_BATCH
+    {
+    }
     Ok(())
 }

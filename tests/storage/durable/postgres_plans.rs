@@ -62,7 +62,7 @@ async fn read(store: &PostgresStore) {
     let poll = store.poll(vec![PollRead::ExpiredEvents("Cart".to_owned())]);
     assert_eq!(poll.await.unwrap(), [PollResult::ExpiredEvents(false)]);
     let projections = store.projections();
-    assert_eq!(projections.purge("Cart", 10).await.unwrap(), 0);
+    assert_eq!(projections.purge("Cart", &[], 10).await.unwrap(), 0);
     projections.histories("Cart", b"", 10).await.unwrap();
 }
 

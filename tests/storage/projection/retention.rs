@@ -3,7 +3,8 @@
 use std::time::SystemTime;
 
 use akt::node::NodeBuilder;
-use akt::persistence::store::{ProjectionChange, ProjectionWrite};
+use akt::persistence::store::{EntityId, ProjectionChange, ProjectionWrite};
+use akt::wire::KeyBytes;
 use akt_tests::support::Warnings;
 
 use crate::projection::fixtures::*;
@@ -149,8 +150,7 @@ async fn dropped_projection_keeps_deleted_events_for_30_days_and_then_halts() {
     assert_eq!(run_without_projection(&store, 1).await, 1);
     assert_eq!(run_without_projection(&store, 30).await, 2);
     assert_eq!(run_without_projection(&store, 32).await, 0);
-    assert_eq!(run_without_projection(&store, 33).await, 1);
-    assert_eq!(run_without_projection(&store, 63).await, 0);
+    assert_eq!(run_without_projection(&store, 33).await, 0);
 
     let node = on_day(&store, 64).projection(seen.projection());
     let node = node.start().await.unwrap();
@@ -196,23 +196,57 @@ async fn dropped_projection_misses_no_event_because_of_an_earlier_deletion() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn dropped_projection_skips_only_deleted_events() {
+async fn dropped_projections_lose_only_deleted_events_wherever_those_are() {
     let seen = Seen::default();
     let store = MemoryStore::new();
-    run_with_projection(&store, 0, seen.projection()).await;
-    assert_eq!(run_without_projection(&store, 1).await, 1);
-    let node = on_day(&store, 32).start().await.unwrap();
-    deposit(&node, "a", [32]).await;
-    pass(secs(800)).await;
+    let other = Projection::new("other", accounts(), |_, _| async { Ok(()) });
+    let node = on_day(&store, 0).projection(other);
+    let node = node.projection(seen.projection()).start().await.unwrap();
+    pass(secs(10)).await;
     node.shutdown().await;
+
+    // This event stays, and precedes the deleted ones in their slice.
+    let slice = |key: &str| {
+        let key = KeyBytes::of(&key.to_owned()).unwrap();
+        EntityId::new("Account", key.as_slice().to_vec()).slice()
+    };
+    let mut keys = (0..10_000).map(|number| number.to_string());
+    let neighbor = keys.find(|key| slice(key) == slice("a")).unwrap();
+    let node = on_day(&store, 1).start().await.unwrap();
+    deposit(&node, &neighbor, [7]).await;
+    node.shutdown().await;
+    assert_eq!(run_without_projection(&store, 1).await, 2);
+    assert_eq!(run_without_projection(&store, 32).await, 1);
 
     let node = on_day(&store, 33).projection(seen.projection());
     let node = node.start().await.unwrap();
     let projection = node.projection("p");
-    assert_eq!(projection.status().await.unwrap().state, State::Halted);
+    let halted = projection.status().await.unwrap();
+    assert_eq!((halted.state, halted.is_incomplete), (State::Halted, true));
     projection.resume().await.unwrap();
     caught_up(&projection).await;
-    assert_eq!(seen.of("a"), [32]);
+    assert_eq!((seen.of(&neighbor), seen.of("a")), (vec![7], vec![]));
+}
+
+#[tokio::test(start_paused = true)]
+async fn dropped_projection_is_not_halted_while_a_paused_one_keeps_its_events() {
+    let seen = Seen::default();
+    let store = MemoryStore::new();
+    let paused = || Projection::new("paused", accounts(), |_, _| async { Ok(()) });
+    let node = on_day(&store, 0).projection(paused());
+    let node = node.projection(seen.projection()).start().await.unwrap();
+    node.projection("paused").pause().await.unwrap();
+    node.shutdown().await;
+    for day in [1, 32] {
+        let node = on_day(&store, day).projection(paused());
+        let node = node.start().await.unwrap();
+        deposit(&node, "a", [day]).await;
+        node.grain::<Account>("a".into()).close().await.unwrap();
+        pass(secs(800)).await;
+        node.shutdown().await;
+    }
+    run_with_projection(&store, 33, seen.projection()).await;
+    assert_eq!(seen.of("a"), [1, 32]);
 }
 
 /// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.

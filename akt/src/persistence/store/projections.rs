@@ -68,8 +68,14 @@ pub trait ProjectionStore: Send + Sync {
     }
 
     /// Deletes up to `limit` [expired](super::Write::delete_events_to) events of `kind` that all of
-    /// its projections have read, and returns their number.
-    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize>;
+    /// its projections have read, and returns their number. The projections that are named in
+    /// `ignored` do not count, and keep their offsets.
+    fn purge<'a>(
+        &'a self,
+        kind: &'a str,
+        ignored: &'a [String],
+        limit: usize,
+    ) -> StoreFuture<'a, usize>;
 
     /// Returns the history of the first `limit` entities of `kind` whose keys are at least `from`, in
     /// the order of their keys.

@@ -314,7 +314,7 @@ impl Data {
     fn apply(&mut self, write: &Write) {
         let kind = Arc::clone(&write.entity.kind);
         let slice = write.entity.slice();
-        let read = self.read_by_all(&kind, slice);
+        let read = self.read_by_all(&kind, slice, &[]);
         let stored = self.entities.get_mut(&write.entity);
         let Some(Stored {
             row,

@@ -14,9 +14,10 @@ fn no_sql<'a, T>() -> StoreFuture<'a, T> {
 }
 
 impl Data {
-    /// Returns the position up to which all projections have read a slice.
-    pub(super) fn read_by_all(&self, kind: &str, slice: u16) -> u64 {
-        let readers = self.projections.values().filter(|other| other.kind == kind);
+    /// Returns the position up to which all projections but the `ignored` ones have read a slice.
+    pub(super) fn read_by_all(&self, kind: &str, slice: u16, ignored: &[String]) -> u64 {
+        let all = self.projections.values();
+        let readers = all.filter(|other| other.kind == kind && !ignored.contains(&other.name));
         let offsets = readers.filter_map(|reader| reader.offsets.get(usize::from(slice)));
         offsets.copied().min().unwrap_or(u64::MAX)
     }
@@ -120,11 +121,16 @@ impl ProjectionStore for MemoryStore {
         Box::pin(async move { saved.await? })
     }
 
-    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+    fn purge<'a>(
+        &'a self,
+        kind: &'a str,
+        ignored: &'a [String],
+        limit: usize,
+    ) -> StoreFuture<'a, usize> {
         self.run(move |data| {
             let mut count = 0;
             for slice in 0..SLICES {
-                let read = data.read_by_all(kind, slice);
+                let read = data.read_by_all(kind, slice, ignored);
                 let slice = data.slice(kind, slice);
                 for position in slice
                     .expired

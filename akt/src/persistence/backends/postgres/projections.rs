@@ -104,14 +104,20 @@ impl ProjectionStore for PostgresStore {
         })
     }
 
-    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+    fn purge<'a>(
+        &'a self,
+        kind: &'a str,
+        ignored: &'a [String],
+        limit: usize,
+    ) -> StoreFuture<'a, usize> {
         const DELETE: &str = concat!(
             "WITH found (relation, id) AS MATERIALIZED (
                 SELECT e.relation, e.id FROM akt_slices s, LATERAL (
                     SELECT tableoid AS relation, ctid AS id FROM akt_events WHERE ",
             in_partial_index!("is_expired"),
             " AND (slice, kind) = (s.slice, s.kind) AND position <= coalesce((
-                        SELECT min(position) FROM akt_offsets WHERE (kind, slice) = (s.kind, s.slice)
+                        SELECT min(position) FROM akt_offsets
+                        WHERE (kind, slice) = (s.kind, s.slice) AND projection <> ALL ($3::text[])
                     ), s.position) OFFSET 0
                 ) e, LATERAL (
                     SELECT FROM akt_events WHERE (tableoid, ctid) = (e.relation, e.id) FOR UPDATE SKIP LOCKED
@@ -119,7 +125,10 @@ impl ProjectionStore for PostgresStore {
             ) DELETE FROM akt_events USING found WHERE (tableoid, ctid) = (relation, id) RETURNING true"
         );
         Box::pin(async move {
-            let rows = self.readers.query(DELETE, &[&kind, &int(limit)]).await?;
+            let rows = self
+                .readers
+                .query(DELETE, &[&kind, &int(limit), &ignored])
+                .await?;
             Ok(rows.len())
         })
     }

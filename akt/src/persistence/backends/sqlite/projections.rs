@@ -3,7 +3,7 @@
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ErrorCode, OptionalExtension, Result, Row};
 
-use super::queries::{bytes, number, read_by_all};
+use super::queries::{bytes, number};
 use super::{SqliteStore, blocking, commit_failed, failed};
 use crate::persistence::records::format::rejected;
 use crate::persistence::store::projections::SELECT_HISTORIES;
@@ -57,21 +57,26 @@ impl ProjectionStore for SqliteStore {
         })
     }
 
-    fn purge<'a>(&'a self, kind: &'a str, limit: usize) -> StoreFuture<'a, usize> {
+    fn purge<'a>(
+        &'a self,
+        kind: &'a str,
+        ignored: &'a [String],
+        limit: usize,
+    ) -> StoreFuture<'a, usize> {
         let kind = kind.to_owned();
         let again = kind.clone();
         Box::pin(async move {
             // Polling must not take the write lock.
-            if self
-                .read(move |db| purgeable(db, &kind, 1))
-                .await?
-                .is_empty()
-            {
+            let names = ignored.to_vec();
+            let first = self.read(move |db| purgeable(db, &kind, &names, 1)).await?;
+            if first.is_empty() {
                 return Ok(0);
             }
+
+            let names = ignored.to_vec();
             self.write(move |db| {
                 let mut delete = db.prepare_cached("DELETE FROM akt_events WHERE rowid = ?")?;
-                let rows = purgeable(db, &again, limit)?;
+                let rows = purgeable(db, &again, &names, limit)?;
                 rows.into_iter().map(|row| delete.execute([row])).sum()
             })
             .await
@@ -205,15 +210,24 @@ fn change(db: &Connection, write: &ProjectionWrite) -> Result<bool> {
     Ok(true)
 }
 
-/// Returns the row IDs of expired events that all projections have read.
-fn purgeable(db: &Connection, kind: &str, limit: usize) -> Result<Vec<i64>> {
+/// Returns the row IDs of expired events that all projections but the `ignored` ones have read.
+fn purgeable(db: &Connection, kind: &str, ignored: &[String], limit: usize) -> Result<Vec<i64>> {
+    let mut offsets = db.prepare_cached(
+        "SELECT projection, position FROM akt_offsets WHERE kind = ? AND slice = ?",
+    )?;
     let mut select = db.prepare_cached(
         "SELECT rowid FROM akt_events INDEXED BY akt_events_expired
          WHERE is_expired AND slice = ? AND kind = ? AND position <= ? LIMIT ?",
     )?;
     let mut rows = Vec::new();
     for slice in 0..SLICES {
-        let read = read_by_all(db, kind, slice)?;
+        let mut read = i64::MAX;
+        for offset in offsets.query_map((kind, slice), |row| Ok((row.get(0)?, row.get(1)?)))? {
+            let (projection, position): (String, i64) = offset?;
+            if !ignored.contains(&projection) {
+                read = read.min(position);
+            }
+        }
         let left = int(limit - rows.len());
         for row in select.query_map((slice, kind, read, left), |row| row.get(0))? {
             rows.push(row?);

@@ -222,7 +222,7 @@ fn write_events(db: &Connection, kind: &str, slice: u16, writes: &[&Write]) -> R
 }
 
 /// Returns the position up to which all projections have read a slice.
-pub(super) fn read_by_all(db: &Connection, kind: &str, slice: u16) -> Result<i64> {
+fn read_by_all(db: &Connection, kind: &str, slice: u16) -> Result<i64> {
     let lowest: Option<i64> = db
         .prepare_cached("SELECT min(position) FROM akt_offsets WHERE kind = ? AND slice = ?")?
         .query_row((kind, slice), |row| row.get(0))?;

@@ -161,17 +161,37 @@ async fn retention(store: &dyn Store) -> Checked {
         commit(store, write).await?;
     }
     assert_eq!(numbers(&store.events(&id, 0, 99).await?), [6, 7]);
-    assert_eq!(store.projections().purge(name, 99).await?, 0);
+    assert_eq!(store.projections().purge(name, &[], 99).await?, 0);
     assert_eq!(stored().await?, [2, 3, 4, 5, 6, 7], "unread events stay");
 
     save(store, name, 1, Advance(vec![range(1, 1, 4)])).await?;
     for expected in [2, 1, 0] {
-        assert_eq!(store.projections().purge(name, 2).await?, expected);
+        assert_eq!(store.projections().purge(name, &[], 2).await?, expected);
     }
     assert_eq!(stored().await?, [5, 6, 7]);
     save(store, name, 1, Delete).await?;
-    assert_eq!(store.projections().purge(name, 99).await?, 1);
+    assert_eq!(store.projections().purge(name, &[], 99).await?, 1);
     assert_eq!(stored().await?, [6, 7]);
+
+    save(store, name, 1, create(1)).await?;
+    let write = Write {
+        delete_events_to: 6,
+        ..begin(store, &id, 1).await?
+    };
+    commit(store, write).await?;
+    for (ignored, expected) in [("another", 0), (name, 1)] {
+        let ignored = [ignored.to_owned()];
+        assert_eq!(
+            store.projections().purge(name, &ignored, 99).await?,
+            expected
+        );
+    }
+    assert_eq!(
+        stored().await?,
+        [7, 8],
+        "an ignored projection keeps no expired event"
+    );
+    save(store, name, 1, Delete).await?;
     Ok(())
 }
 
