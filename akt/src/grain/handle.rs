@@ -494,7 +494,9 @@ impl GrainsBuilder {
         self.monitor_hosts();
         if let Some(remote) = self.cluster.remote() {
             self.kinds.iter().for_each(|kind| (kind.announce)(remote));
-            self.hosting.links = Links::start(remote, self.homes);
+            let stored = self.kinds.iter().filter(|kind| kind.vtable.is_durable);
+            let stored = stored.map(|kind| kind.name().kind_id());
+            self.hosting.links = Links::start(remote, self.homes, stored);
             #[cfg(feature = "datacenter")]
             if let Some(links) = &self.hosting.links {
                 links.serve_homes(self.hosting.kinds.clone());

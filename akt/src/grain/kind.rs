@@ -463,7 +463,8 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// A start applies the function to all stored keys, and fails if a grain's home has become a datacenter that
     /// does not use this store. If the function captures nothing, only the first start of an executable reads them all.
-    /// So the function must not read a static or the environment. Pass such settings to [`home_with`](Self::home_with).
+    /// If it reads a static or the environment, a change therefore fails only the calls to such grains. Pass such settings
+    /// to [`home_with`](Self::home_with), so that it fails the start.
     #[cfg(feature = "datacenter")]
     pub fn home<S: Into<String>>(
         self,

@@ -369,7 +369,8 @@ impl Service {
         // A foreign node must not use this datacenter's permissions in a third one.
         if is_own || (call.hops < FOREIGN_HOPS && !self.is_foreign(from)) {
             let hops = call.hops + u8::from(!is_own);
-            links.members(&datacenter).forward(kind, key, hops, call);
+            let members = links.members(&datacenter);
+            members.forward_after(links.held_calls(kind), kind, key, hops, call);
         } else {
             let fault = SendFault::WrongDatacenter(datacenter.into());
             reject_unknown_kind(self.router.system(), kind, key, fault, call);

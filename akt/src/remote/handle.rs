@@ -244,6 +244,12 @@ impl Remote {
             .await
     }
 
+    /// Checks whether a call to `target` on that node would be accepted now.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn admit(&self, to: SocketAddr, target: Target<'_>) -> Result<(), SendFault> {
+        self.core.peer(to).admit_to(target.lane_key())
+    }
+
     /// See [`RefTarget::pace`](crate::actor::RefTarget::pace).
     pub(crate) fn pace(
         &self,

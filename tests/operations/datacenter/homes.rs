@@ -4,11 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use akt::Node;
 use akt::admin::Admin;
+use akt::datacenter::InMemory;
 use akt::grain::GrainKind;
 use akt::node::NodeBuilder;
 use akt::persistence::store::{EntityId, InspectableStore, LogSync, Snapshot, StoreFuture, Write};
-use akt::persistence::{MemoryStore, Store, StoreError, StoreErrorKind};
+use akt::persistence::{Fault, MemoryStore, Store, StoreError, StoreErrorKind};
 use akt::prelude::*;
 use akt::wire::KeyBytes;
 use akt_tests::support::Warnings;
@@ -226,7 +228,100 @@ async fn changed_home_is_refused_however_long_the_keys_take_to_read() {
     until("the warning", is_logged).await;
     accepting.shutdown().await;
     assert!(store.starts(moved()).await);
+    // The acceptance covers the grains that had moved, and not their home.
+    assert!(!store.starts(with_settings(STORED - 2)).await);
     assert!(store.starts(with_settings(STORED)).await);
+}
+
+fn with_wallets(
+    local: &'static str,
+    plane: &InMemory,
+    store: &MemoryStore,
+    kind: GrainKind<Wallet>,
+) -> NodeBuilder {
+    let node = bare(config(local, plane).trust(["eu", "us"]));
+    node.store(store.clone()).grain_kind(kind)
+}
+
+async fn assert_stranded(node: &Node, key: u64) {
+    let result = within(node.grain::<Wallet>(key).add()).await;
+    let Err(AskError::Store(error)) = result else {
+        panic!("the call was not refused: {result:?}");
+    };
+    assert_eq!(error.kind(), StoreErrorKind::Config);
+    assert!(error.to_string().contains("is now `us`"), "{error}");
+}
+
+#[tokio::test]
+async fn grain_that_the_previous_build_stores_during_a_deploy_refuses_calls() {
+    let plane = plane();
+    let store = LargeStore(MemoryStore::new());
+    let changed = || GrainKind::<Wallet>::default().home(home);
+    let previous = GrainKind::<Wallet>::default().home(|_| "eu");
+    let (old, _us) = pair(
+        with_wallets("eu", &plane, &store.0, previous),
+        with_wallets("us", &plane, &MemoryStore::new(), changed()),
+    )
+    .await;
+    old.grain::<Wallet>(0).add().await.unwrap();
+    let new = join(with_wallets("eu", &plane, &store.0, changed()), &old).await;
+    reaches(&new, "us", 1).await;
+
+    store.add_wallets([1]).await;
+    assert_stranded(&new, 1).await;
+    within(new.grain::<Wallet>(3).add()).await.unwrap();
+    old.shutdown().await;
+    assert_stranded(&new, 1).await;
+    within(new.grain::<Wallet>(3).add()).await.unwrap();
+}
+
+#[tokio::test]
+async fn call_to_a_foreign_home_outlasts_an_outage_of_the_local_store() {
+    let plane = plane();
+    let store = MemoryStore::new();
+    let kind = || GrainKind::<Wallet>::default().home(home);
+    let (first, _us) = pair(
+        with_wallets("eu", &plane, &store, kind()),
+        with_wallets("us", &plane, &MemoryStore::new(), kind()),
+    )
+    .await;
+    // A node that starts beside another host checks its calls.
+    let second = join(with_wallets("eu", &plane, &store, kind()), &first).await;
+    reaches(&second, "us", 1).await;
+
+    store.inject(Fault::Down);
+    for _ in 0..2 {
+        within(second.grain::<Wallet>(1).add()).await.unwrap();
+    }
+    store.heal();
+}
+
+#[tokio::test]
+async fn grain_that_a_changed_static_moves_refuses_calls() {
+    static HAS_MOVED: AtomicBool = AtomicBool::new(false);
+    let kind = || {
+        GrainKind::<Wallet>::default().home(|key| {
+            if *key == LAST_KEY && HAS_MOVED.load(Ordering::Relaxed) {
+                "us"
+            } else {
+                "eu"
+            }
+        })
+    };
+    let store = LargeStore::new().await;
+    store.add_wallets([LAST_KEY]).await;
+    let earlier = start(with_wallets("eu", &plane(), &store.0, kind())).await;
+    earlier.shutdown().await;
+
+    HAS_MOVED.store(true, Ordering::Relaxed);
+    let plane = plane();
+    let (eu, _us) = pair(
+        with_wallets("eu", &plane, &store.0, kind()),
+        with_wallets("us", &plane, &MemoryStore::new(), kind()),
+    )
+    .await;
+    assert_stranded(&eu, LAST_KEY).await;
+    eu.grain::<Wallet>(0).add().await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

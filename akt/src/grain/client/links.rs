@@ -5,13 +5,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::{ClientTarget, Leaving, Members};
+use super::{ClientTarget, HeldCalls, Leaving, Members};
 use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::{ActorPath, ActorRef, SendFault, TypedRef, WireProtocol};
 use crate::base::panic::contain;
 use crate::grain::spec::kind_of;
 use crate::grain::{Grain, GrainExt};
 use crate::remote::{NAMED, QUALIFIED, Remote, unqualify};
+use crate::system::Queue;
 use crate::wire::KindId;
 
 /// Maps the encoded key of a grain to the name of its datacenter.
@@ -23,6 +24,8 @@ pub(crate) struct Links {
     /// One for each trusted datacenter.
     pub(crate) others: BTreeMap<Arc<str>, Arc<Members>>,
     pub(super) homes: BTreeMap<KindId, Home>,
+    /// Has an entry for each durable kind with a home that this node hosts.
+    held: BTreeMap<KindId, Arc<HeldCalls>>,
     #[cfg(feature = "datacenter")]
     pub(super) samples: super::homes::Samples,
 }
@@ -35,10 +38,11 @@ pub(in crate::grain) struct Destination<'a> {
 }
 
 impl Links {
-    /// Returns `None` if the node is not in a datacenter.
+    /// Returns `None` if the node is not in a datacenter. `durable` are the durable kinds that it hosts.
     pub(in crate::grain) fn start(
         remote: &Remote,
         homes: BTreeMap<KindId, Home>,
+        durable: impl Iterator<Item = KindId>,
     ) -> Option<Arc<Self>> {
         let boundary = remote.boundary()?;
         let others = boundary.trusted.iter().map(|trust| {
@@ -46,11 +50,16 @@ impl Links {
             members.run();
             (Arc::clone(&trust.datacenter), members)
         });
+        let held = durable
+            .filter(|kind| homes.contains_key(kind))
+            .map(|kind| (kind, Arc::new(HeldCalls::new(kind))))
+            .collect();
         let links = Arc::new(Self {
             remote: remote.clone(),
             local: Arc::clone(&boundary.local),
             others: others.collect(),
             homes,
+            held,
             #[cfg(feature = "datacenter")]
             samples: super::homes::Samples::default(),
         });
@@ -62,6 +71,16 @@ impl Links {
                     members.divert_from(node).await;
                 }
             }
+        });
+        let draining = Arc::downgrade(&links);
+        remote.system().drain_on_shutdown(move || {
+            let mut queues = Vec::new();
+            if let Some(links) = draining.upgrade() {
+                for held in links.held.values() {
+                    queues.push(Queue::Other(Arc::<HeldCalls>::clone(held)));
+                }
+            }
+            queues
         });
         Some(links)
     }
@@ -77,9 +96,15 @@ impl Links {
         known.unwrap_or_else(|| Members::new(&self.remote, Some(datacenter.into())))
     }
 
-    #[cfg(feature = "persistence")]
-    pub(in crate::grain) fn has_home(&self, kind: KindId) -> bool {
-        self.homes.contains_key(&kind)
+    pub(in crate::grain) fn held_calls(&self, kind: KindId) -> Option<&Arc<HeldCalls>> {
+        self.held.get(&kind)
+    }
+
+    /// Waits until the calls that are held now were sent or refused.
+    pub(super) async fn flush_held(&self) {
+        for held in self.held.values() {
+            held.flush().await;
+        }
     }
 
     /// Returns the home of a grain if its kind has one and it is another datacenter.
@@ -119,6 +144,7 @@ impl Links {
         let members = self.members(datacenter);
         TypedRef::from_actor_ref(ClientTarget::grain::<G>(
             members,
+            None,
             key,
             RequestLink::current(),
         ))
@@ -133,6 +159,7 @@ impl Links {
         let path = path.strip_prefix("/user/").unwrap_or(path);
         ActorRef::from_target(Arc::new(ClientTarget {
             members: self.members(datacenter),
+            held: None,
             kind: NAMED,
             key: Ok(path.into()),
             path: ActorPath::new(ActorPath::resolve(path)),

@@ -1,5 +1,6 @@
 //! Calls from a client or another datacenter: their view of a cluster, and their grain references.
 
+mod held;
 #[cfg(feature = "datacenter")]
 mod homes;
 mod links;
@@ -24,6 +25,7 @@ use crate::remote::{
     NodeId, OperationError, Permissions, Remote, Request, decode_fault, encode_fault,
 };
 
+pub(super) use held::HeldCalls;
 pub(crate) use links::Links;
 pub(super) use links::{Destination, Home};
 pub(crate) use members::Members;
@@ -129,6 +131,9 @@ pub(super) fn serve_topology(remote: &Remote, service: Weak<Service>) {
         let service = weak.upgrade();
         async move {
             if let Some(service) = service {
+                if let Some(links) = &service.coordinator().hosting.links {
+                    links.flush_held().await;
+                }
                 flush_forwarded(service.coordinator()).await;
             }
         }

@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 use futures_core::future::BoxFuture;
 
 use super::Members;
+use super::held::{HeldCalls, RETRY_INTERVAL};
 use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::message::{AnyMessage, with_message};
 use crate::actor::refs::address::Address;
@@ -15,6 +16,7 @@ use crate::actor::{
     ActorPath, ActorRef, InboundCall, RefTarget, SendFault, StopKind, Unsent, Waiting, WireName,
     WireProtocol,
 };
+use crate::base::time;
 use crate::grain::directory::vtable::{AnyKey, Callee, KeyOf};
 use crate::remote::{
     InboundGrain, Locator, NAMED, NodeId, QUALIFIED, Reroute, Target, hash_of, qualify, stop_call,
@@ -54,6 +56,8 @@ impl InboundGrain for Gateway {
 
 pub(in crate::grain) struct ClientTarget {
     pub(super) members: Arc<Members>,
+    /// Set for a foreign home, if this node's store could have the grain.
+    pub(super) held: Option<Arc<HeldCalls>>,
     pub(super) kind: KindId,
     pub(super) key: Result<Vec<u8>, KeyError>,
     pub(super) path: ActorPath,
@@ -64,20 +68,29 @@ pub(in crate::grain) struct ClientTarget {
 impl ClientTarget {
     pub(in crate::grain) fn grain<G: Callee>(
         members: Arc<Members>,
+        held: Option<Arc<HeldCalls>>,
         key: G::Key,
         request: RequestLink,
     ) -> ActorRef<G::Messages> {
-        ActorRef::from_target(Self::new(members, &KeyOf::<G>(key), G::IS_DURABLE, request))
+        ActorRef::from_target(Self::new(
+            members,
+            held,
+            &KeyOf::<G>(key),
+            G::IS_DURABLE,
+            request,
+        ))
     }
 
     fn new(
         members: Arc<Members>,
+        held: Option<Arc<HeldCalls>>,
         key: &dyn AnyKey,
         is_durable: bool,
         request: RequestLink,
     ) -> Arc<Self> {
         Arc::new(Self {
             members,
+            held,
             kind: key.kind().kind_id(),
             key: key.encode().map(|key| key.as_slice().to_vec()),
             path: key.path(),
@@ -132,6 +145,11 @@ impl ClientTarget {
         let _request = self.request.enter();
         let members = &self.members;
         let key = self.key.as_ref().map_err(|error| *error)?;
+        if let Some(held) = &self.held
+            && held.hold(members, key, message)?
+        {
+            return Ok(());
+        }
         members.routed(self.kind, key, |to| {
             members
                 .remote
@@ -156,6 +174,9 @@ impl ClientTarget {
                 };
                 match remote.with_backpressure(to, target, &mut send).await {
                     Err(SendFault::GrainMoving) => {}
+                    Err(SendFault::MailboxFull) if self.held.is_some() => {
+                        time::sleep(RETRY_INTERVAL).await;
+                    }
                     done => return done,
                 }
             }
@@ -167,11 +188,12 @@ impl ClientTarget {
         let kind = self.kind;
         let key = self.key.clone().ok()?;
         let members = Arc::clone(&self.members);
+        let held = self.held.clone();
         Some(Arc::new(Locator {
             system: members.remote.system().clone(),
             path: self.path.clone(),
             protocol: (kind == NAMED).then_some(protocol.text),
-            send: Box::new(move |call| members.forward(kind, &key, 0, call)),
+            send: Box::new(move |call| members.forward_after(held.as_ref(), kind, &key, 0, call)),
         }))
     }
 }
@@ -230,7 +252,9 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
 
     fn stop(&self, how: StopKind) {
         if let Ok(key) = &self.key {
-            self.members.forward(self.kind, key, 0, stop_call(how));
+            let held = self.held.as_ref();
+            self.members
+                .forward_after(held, self.kind, key, 0, stop_call(how));
         }
     }
 

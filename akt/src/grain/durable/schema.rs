@@ -3,7 +3,7 @@
 //! A mismatch normally fails the start. If the store does not respond in time, the node starts, and
 //! its durable grains wait for the check.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::base::time;
 use crate::grain::GrainsBuilder;
 use crate::grain::kind::Registration;
 use crate::grain::service::Service;
-use crate::persistence::data::schema::programs::{Category, CheckedHomes, Program};
+use crate::persistence::data::schema::programs::{CheckedHomes, Program};
 use crate::persistence::data::schema::{self, Extent};
 use crate::persistence::data::{StoredKind, UnregisteredKind};
 use crate::persistence::identity;
@@ -133,30 +133,6 @@ pub(super) async fn record(service: Arc<Service>, durable: Arc<DurableService>) 
             return tracing::warn!(%error, "failed to record the schemas in the store");
         }
         time::sleep(delays.advance()).await;
-    }
-}
-
-/// Records homes of an accepted kind's grains that were found after the start.
-pub(super) async fn record_homes(
-    service: &Service,
-    kind: &str,
-    homes: &BTreeSet<String>,
-) -> Result<(), StoreError> {
-    checked(service).await?;
-    let system = service.coordinator().cluster.system();
-    let check = SchemaCheck::of(system);
-    if let Some(recorded) = check.homes.lock().get_mut(kind) {
-        recorded.foreign.extend(homes.iter().cloned());
-    }
-
-    let program = check.program(system, &super::stored_kinds(service));
-    let journal = Journal::of(system);
-    let store = &*journal.connect().await?.store;
-    loop {
-        match program.save(store, Category::Kinds).await {
-            Err(error) if error.is_transient() => time::sleep(STORE_RETRY).await,
-            result => return result,
-        }
     }
 }
 

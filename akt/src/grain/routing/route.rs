@@ -18,7 +18,7 @@ use crate::actor::refs::address::Address;
 use crate::actor::refs::target::{Activations, DefaultTimeout, Relocatable};
 use crate::actor::{ActorPath, AnyRef, SendFault, StopKind, StopReason};
 use crate::base::limits::REMOTE_ASK_TIMEOUT;
-use crate::grain::client::{Gateway, Members};
+use crate::grain::client::{Gateway, HeldCalls, Members};
 use crate::grain::directory::delivery::Rejection;
 use crate::grain::directory::entry::Entry;
 use crate::grain::directory::host::Host;
@@ -124,6 +124,12 @@ impl Route {
         let links = host.router.links()?;
         let key = self.bytes.as_ref().ok()?;
         Some(links.members(&links.foreign_home(host.kind_id(), key.as_slice())?))
+    }
+
+    /// Returns where calls to the [other cluster](Self::other_cluster) may have to wait.
+    pub(in crate::grain) fn held_calls(&self) -> Option<Arc<HeldCalls>> {
+        let host = self.host.get()?;
+        host.router.links()?.held_calls(host.kind_id()).cloned()
     }
 
     /// The reference may have been created before the grain service started.

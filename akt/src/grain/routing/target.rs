@@ -31,7 +31,12 @@ impl<G: Callee> GrainTarget<G> {
     pub(in crate::grain) fn reference(system: &ActorSystem, key: G::Key) -> ActorRef<G::Messages> {
         let route = Route::new(system, G::vtable(), KeyBytes::of(&key));
         if let Some(members) = route.other_cluster() {
-            return ClientTarget::grain::<G>(members, key, system.request_link());
+            return ClientTarget::grain::<G>(
+                members,
+                route.held_calls(),
+                key,
+                system.request_link(),
+            );
         }
         let key = KeyOf(key);
         ActorRef::from_target(Arc::new(Self { key, route }))

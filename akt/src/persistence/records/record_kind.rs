@@ -35,6 +35,9 @@ pub(crate) enum RecordKind {
     /// In `akt.task_starts`, a page of starts.
     #[cfg(feature = "cluster")]
     TaskStarts,
+    /// In `akt.schema`, a grain whose move to another home was accepted.
+    #[cfg(feature = "cluster")]
+    MovedGrain,
     /// In `akt.expiry`, the marker that a kind was renamed.
     Renamed,
     /// The sequences of the writes that did not change the entity.
@@ -74,6 +77,8 @@ impl RecordKind {
             Self::Key => b'k',
             #[cfg(feature = "cluster")]
             Self::TaskStarts => b'l',
+            #[cfg(feature = "cluster")]
+            Self::MovedGrain => b'm',
             Self::Renamed => b'n',
             Self::Unchanged => b'o',
             #[cfg(feature = "saga")]

@@ -46,6 +46,8 @@ pub(super) struct HostRecord {
     pub(super) kinds: Vec<KindId>,
     /// The kinds whose grains each have one home datacenter.
     pub(super) with_home: Vec<KindId>,
+    /// The ID of the `home` function of each durable kind that has one.
+    pub(super) home_functions: Vec<(KindId, u64)>,
     /// One for each of `kinds`. A record that 0.1.4 has left has none.
     pub(super) schemas: Vec<HostedSchema>,
     pub(super) heartbeat: u64,

@@ -87,7 +87,21 @@ struct Findings {
     rival: Option<Rival>,
     /// The end of the last lease that this node must wait for.
     lease_end: Option<Instant>,
+    /// Has an entry for each of this node's durable kinds that has a home.
+    with_home: BTreeMap<KindId, OtherHosts>,
 }
+
+/// The other listed hosts of a kind that has a home.
+#[derive(Clone, Default)]
+pub(super) struct OtherHosts {
+    /// The names of their records.
+    pub(super) names: BTreeSet<bytes::Bytes>,
+    /// One of them has no `home` function, or is in this datacenter and has another one.
+    pub(super) has_other_function: bool,
+}
+
+/// A system extension with the ID of each durable kind's `home` function, for this node's record.
+pub(super) struct HomeFunctions(pub(super) Vec<(KindId, u64)>);
 
 /// `None` until this node is listed.
 struct Latest(watch::Receiver<Option<Findings>>);
@@ -110,6 +124,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
     let boundary = remote.and_then(Remote::boundary);
     let name = list::name(Rng::from_os().next_u64());
     system.insert_extension(Arc::new(OwnName(name.clone())));
+    let functions = system.extension::<HomeFunctions>();
     let monitor = Monitor {
         cluster: cluster.clone(),
         journal: Arc::clone(&journal),
@@ -120,6 +135,7 @@ pub(in crate::grain) fn start(cluster: &Cluster, stored: &[StoredKind], with_hom
             node: remote.map(|_| cluster.local_node().to_string()),
             kinds: kinds.iter().copied().map(KindId::of).collect(),
             with_home,
+            home_functions: functions.map(|it| it.0.clone()).unwrap_or_default(),
             schemas: stored.iter().filter_map(HostedSchema::of).collect(),
             has_started_alone: cluster.members().len() <= 1,
             ..HostRecord::default()
@@ -157,6 +173,20 @@ pub(super) async fn datacenters(system: &ActorSystem) -> Result<BTreeSet<String>
         .iter()
         .map(|record| HostRecord::decode(&record.data));
     Ok(hosts.filter_map(|host| host.datacenter).collect())
+}
+
+/// Returns what the last read of the list has shown, or `None` until this node is listed.
+pub(super) fn others_with_home(system: &ActorSystem, kind: KindId) -> Option<OtherHosts> {
+    let latest = system.extension::<Latest>()?;
+    let findings = latest.0.borrow();
+    Some(
+        findings
+            .as_ref()?
+            .with_home
+            .get(&kind)
+            .cloned()
+            .unwrap_or_default(),
+    )
 }
 
 /// Returns the distinct schemas with which other processes host `kind`. One that has crashed is still listed.

@@ -11,7 +11,7 @@ use super::exclusion::{Exclusion, Rival, Standing, StartCheck};
 use super::lease;
 use super::list::{self, HostRecord};
 use super::promises::{HostName, Ledger};
-use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT};
+use super::{ADVICE, Conflict, Findings, HEARTBEAT_TIMEOUT, OtherHosts};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_RETRY;
 use crate::base::time::{self, Instant};
@@ -448,6 +448,7 @@ impl Monitor {
             conflicts: Vec::new(),
             rival: self.rival(now),
             lease_end: self.rival_lease_end(),
+            with_home: self.hosts_of_kinds_with_home(),
         };
         for &kind in &self.kinds {
             let id = KindId::of(kind);
@@ -465,6 +466,22 @@ impl Monitor {
             }
         }
         findings
+    }
+
+    fn hosts_of_kinds_with_home(&self) -> BTreeMap<KindId, OtherHosts> {
+        let mut by_kind = BTreeMap::new();
+        for &(kind, function) in &self.own.home_functions {
+            let mut hosts = OtherHosts::default();
+            for (name, other) in &self.others {
+                if other.host.kinds.contains(&kind) {
+                    hosts.names.insert(name.clone());
+                    hosts.has_other_function |= self.own.shares_grains_with(&other.host, kind)
+                        && !other.host.home_functions.contains(&(kind, function));
+                }
+            }
+            by_kind.insert(kind, hosts);
+        }
+        by_kind
     }
 
     /// Returns the host with the highest standing, while this node's start may be refused.

@@ -13,6 +13,7 @@ mod added;
 mod calls;
 mod entries;
 mod migration;
+pub(crate) mod moved;
 mod orphans;
 pub(crate) mod programs;
 mod record;

@@ -56,8 +56,6 @@ pub(crate) struct Program {
 pub(crate) struct CheckedHomes {
     /// The node's datacenter.
     local: String,
-    /// The other datacenters to add to [`Programs::homes`].
-    pub(crate) foreign: BTreeSet<String>,
     /// Replaces [`Programs::function`].
     pub(crate) function: Option<u64>,
 }
@@ -66,7 +64,6 @@ impl CheckedHomes {
     pub(crate) fn new(local: &str) -> Self {
         Self {
             local: local.to_owned(),
-            foreign: BTreeSet::new(),
             function: None,
         }
     }
@@ -88,7 +85,7 @@ pub(crate) struct Programs {
     groups: Vec<(String, BTreeSet<String>)>,
     /// Each name that a program has started without, after the program's system name, in order.
     retired: Vec<(String, String)>,
-    /// For each kind, the datacenters that use this store, or that were accepted as the home of its grains.
+    /// For each kind, the datacenters that use this store.
     homes: BTreeMap<String, BTreeSet<String>>,
     /// A kind, a datacenter and the ID of the `home` function with which that has last started, in order.
     functions: Vec<(String, String, u64)>,
@@ -158,7 +155,7 @@ impl Programs {
         self.groups.iter().any(|(_, group)| group.contains(name))
     }
 
-    /// Returns the datacenters that may be the home of a stored grain, or `None` if no start has recorded them.
+    /// Returns the datacenters that use this store for `kind`, or `None` if no start has recorded them.
     pub(crate) fn homes(&self, kind: &str) -> Option<BTreeSet<String>> {
         let is_recorded = self.is_retired(kind) || self.has_group_with(kind);
         is_recorded.then(|| self.homes.get(kind).cloned().unwrap_or_default())
@@ -193,7 +190,6 @@ impl Programs {
         for (kind, checked) in &program.homes {
             let known = self.homes.entry(kind.clone()).or_default();
             known.insert(checked.local.clone());
-            known.extend(checked.foreign.iter().cloned());
 
             self.functions
                 .retain(|(name, local, _)| name != kind || *local != checked.local);
