@@ -243,8 +243,6 @@ pub struct WrittenField {
 pub enum FieldType {
     /// It has only one value.
     Empty,
-    /// It is an enum, or serde hides it. It may read all samples as the same variant.
-    MaybeEnum,
     /// Any other type.
     Other,
 }

@@ -9,7 +9,7 @@
 use core::any::type_name;
 use core::cell::RefCell;
 use core::iter::{once, repeat_n};
-use core::mem::{Discriminant, discriminant};
+use core::mem::discriminant;
 use std::collections::BTreeMap;
 
 use serde::Serialize;
@@ -83,7 +83,7 @@ pub(super) fn field_type<T: Serialize + DeserializeOwned>(
     field: UnwrittenField,
 ) -> FieldType {
     if field.hidden_site.is_some() {
-        return FieldType::MaybeEnum;
+        return FieldType::Other;
     }
     let Ok(value) = &to_value(value) else {
         return FieldType::Other;
@@ -92,8 +92,7 @@ pub(super) fn field_type<T: Serialize + DeserializeOwned>(
     let change = Change::Supply(field, Sample::WITHOUT_TEXT);
     drop(read::<T>(value, &notes, Some(change)));
     match notes.into_inner().supplied {
-        Some(Layout { bytes: 0, .. }) => FieldType::Empty,
-        Some(layout) if layout.is_enum => FieldType::MaybeEnum,
+        Some(Layout { bytes: 0 }) => FieldType::Empty,
         _ => FieldType::Other,
     }
 }
@@ -125,7 +124,6 @@ struct Notes {
 
 struct Layout {
     bytes: usize,
-    is_enum: bool,
 }
 
 /// How the input differs from what was written.
@@ -446,9 +444,6 @@ impl<'a, M: de::MapAccess<'a, Error = Error>> de::MapAccess<'a> for FieldReader<
             Some(sample) => {
                 self.reader.notes.borrow_mut().supplied = Some(Layout {
                     bytes: size_of::<S::Value>(),
-                    // Any other type has a discriminant of one byte. `Option` and `IpAddr` tell samples apart.
-                    is_enum: size_of::<Discriminant<S::Value>>() > 1
-                        && !type_name::<S::Value>().starts_with("core::"),
                 });
                 seed.deserialize(sample)
             }
