@@ -3,7 +3,9 @@
 use std::any::Any;
 use std::sync::atomic::Ordering::Relaxed;
 
+use crate::actor::call::message_context::{MessageContext, Scope};
 use crate::actor::call::origin::Origin;
+use crate::actor::call::request_keys::RequestScope;
 use crate::base::panic;
 use crate::base::text::Sanitized;
 use crate::cluster::service::framing::Reader;
@@ -75,6 +77,11 @@ impl<'a> Receiver<'a> {
         } else {
             Origin::Unknown.enter()
         };
+        let _request = publication.attempt.as_ref().map(|attempt| {
+            let request = RequestScope::Relayed(attempt.clone());
+            let context = MessageContext::current().unwrap_or_default();
+            Scope::enter(Some(context.with_request(request)))
+        });
         let mut accepted = None;
         panic::contain(|| {
             accepted = self

@@ -3,7 +3,7 @@
 //! ```text
 //! request     = 0 is_reset:u8 is_complete:u8 interest…  |  1 publication…
 //! interest    = type:u64 is_pattern:u8 subject:bytes group:bytes subscribers:u64 fingerprint:u64
-//! publication = flags:u8 type:u64 topic:bytes [fingerprint:u64] [id:u128] list(group:u64) bytes
+//! publication = flags:u8 type:u64 topic:bytes [fingerprint:u64] [id:u128] [attempt:bytes] list(group:u64) bytes
 //! list(x)     = count:u32 x…        bytes = list(u8)        integers are little-endian
 //! ```
 //!
@@ -12,6 +12,7 @@
 use bytes::BufMut;
 
 use super::dedup::MessageId;
+use crate::actor::call::request_attempt::RequestAttempt;
 use crate::base::limits::TOPIC_NAME_BYTES_MAX;
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
 use crate::pattern::topic::relay::Filter;
@@ -23,6 +24,7 @@ const WANTS_ACK: u8 = 1;
 const HAS_FINGERPRINT: u8 = 2;
 const HAS_ID: u8 = 4;
 const IS_FROM_SERVICE: u8 = 8;
+const HAS_ATTEMPT: u8 = 16;
 
 /// The messages that a subscription selects.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -80,6 +82,8 @@ pub(super) struct Publication<'a> {
     /// `None` if the payload uses the named encoding.
     pub(super) fingerprint: Option<u64>,
     pub(super) id: Option<MessageId>,
+    /// The HTTP request for which the message was published.
+    pub(super) attempt: Option<RequestAttempt>,
     /// The groups for which the publisher picked this node.
     pub(super) groups: Vec<u64>,
     pub(super) payload: &'a [u8],
@@ -92,7 +96,8 @@ impl<'a> Publication<'a> {
             flag(self.wants_ack, WANTS_ACK)
                 | flag(self.fingerprint.is_some(), HAS_FINGERPRINT)
                 | flag(self.is_from_service, IS_FROM_SERVICE)
-                | flag(self.id.is_some(), HAS_ID),
+                | flag(self.id.is_some(), HAS_ID)
+                | flag(self.attempt.is_some(), HAS_ATTEMPT),
         );
         out.put_u64_le(self.type_id);
         put_bytes(out, self.topic);
@@ -101,6 +106,9 @@ impl<'a> Publication<'a> {
         }
         if let Some(id) = self.id {
             out.put_u128_le(id.0);
+        }
+        if let Some(attempt) = &self.attempt {
+            put_bytes(out, attempt.to_bytes());
         }
         put_len(out, self.groups.len());
         self.groups.iter().for_each(|group| out.put_u64_le(*group));
@@ -122,6 +130,11 @@ impl<'a> Publication<'a> {
         } else {
             None
         };
+        let attempt = if has(HAS_ATTEMPT) {
+            Some(RequestAttempt::from_bytes(input.bytes()?)?)
+        } else {
+            None
+        };
         Some(Self {
             wants_ack: has(WANTS_ACK),
             is_from_service: has(IS_FROM_SERVICE),
@@ -129,6 +142,7 @@ impl<'a> Publication<'a> {
             topic,
             fingerprint,
             id,
+            attempt,
             groups: input.list(Reader::u64)?,
             payload: input.bytes()?,
         })

@@ -10,7 +10,9 @@ use std::sync::atomic::Ordering::Relaxed;
 use arc_swap::{ArcSwap, Guard};
 use tokio::sync::oneshot;
 
+use crate::actor::call::message_context::{MessageContext, Scope, request_scope};
 use crate::actor::call::origin::Origin;
+use crate::actor::call::request_keys::RequestScope;
 use crate::base::text::Sanitized;
 use crate::base::{limits, time};
 use crate::cluster::service::bridge::has_prefix;
@@ -93,6 +95,8 @@ impl<M: Wire + Clone> ClusterTopic<M> {
     /// full. Nodes do not share IDs, so a retry can reach a second member of a group whose nodes have
     /// changed.
     ///
+    /// In a hand-written HTTP route, the ID takes the place of the request's idempotency key.
+    ///
     /// # Errors
     ///
     /// See [`publish_acked`](Self::publish_acked).
@@ -114,7 +118,10 @@ impl<M: Wire + Clone> ClusterTopic<M> {
             return Err(PubSubError::ShutDown);
         }
         let mut acks = Acks::default();
-        self.publisher.send(self, message, id, Some(&mut acks))?;
+        {
+            let _request = id.is_some().then(without_request_key);
+            self.publisher.send(self, message, id, Some(&mut acks))?;
+        }
         let deadline = time::later(time::now(), driver.config.timeout);
         let (accepted, failed) = collect(acks.nodes, deadline).await;
         let (accepted_datacenters, failed_datacenters) = collect(acks.datacenters, deadline).await;
@@ -176,6 +183,20 @@ fn expect<T>(acks: &mut Vec<(T, oneshot::Receiver<bool>)>, from: T) -> oneshot::
     let (sender, receiver) = oneshot::channel();
     acks.push((from, receiver));
     sender
+}
+
+/// Detaches this thread's messages from the key of their HTTP request. Otherwise, a durable subscriber would refuse a
+/// message with a new ID because an earlier attempt at the request has published another.
+fn without_request_key() -> Option<Scope> {
+    let request = match &*request_scope()? {
+        RequestScope::Route { log, .. } => RequestScope::Route {
+            log: Arc::clone(log),
+            keys: None,
+        },
+        RequestScope::Relayed(_) | RequestScope::Safe => RequestScope::Safe,
+    };
+    let context = MessageContext::current()?.with_request(request);
+    Some(Scope::enter(Some(context)))
 }
 
 /// Returns the recipients that accepted the message by the deadline, and the others.
@@ -262,6 +283,7 @@ impl Publisher {
                 topic: topic.name(),
                 fingerprint,
                 id,
+                attempt: request_scope().and_then(|request| request.attempt().cloned()),
                 groups,
                 payload: buffer.as_slice(),
             };

@@ -33,7 +33,8 @@ pub(crate) enum RequestScope {
     },
     /// Other code makes them, which a retry of the request runs again.
     Relayed(RequestAttempt),
-    /// A route makes them for a safe method such as `GET`, so they belong to no other request that a handle is linked to.
+    /// They need no protection, because a route makes them for a safe method such as `GET`, or they publish a message
+    /// that has an ID. They belong to no other request that a handle is linked to.
     Safe,
 }
 
