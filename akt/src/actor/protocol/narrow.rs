@@ -463,6 +463,11 @@ where
         self.actor.activations()
     }
 
+    fn unlinked(&self) -> Option<ActorRef<C::Messages>> {
+        let actor = self.actor.port()?.unlinked()?;
+        Some(narrowed_to::<P, C>(&actor))
+    }
+
     fn translates(&self) -> bool {
         true
     }

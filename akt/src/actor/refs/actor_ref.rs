@@ -148,11 +148,11 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Returns `true` if the reference leads straight to a mailbox that has a limit or an order of its own.
     pub(crate) fn has_local_bound(&self) -> bool {
-        matches!(&self.unlinked().target, Target::Local(cell) if cell.base().bound.is_some())
+        matches!(&self.unwrapped().target, Target::Local(cell) if cell.base().bound.is_some())
     }
 
     /// Returns the target, unless it is a local mailbox.
-    pub(super) fn port(&self) -> Option<&dyn RefTarget<P>> {
+    pub(in crate::actor) fn port(&self) -> Option<&dyn RefTarget<P>> {
         match &self.target {
             Target::Local(_) => None,
             Target::Port(port) => Some(&**port),
@@ -261,7 +261,7 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Refuses the tell of a hand-written route whose request has a key, if it can change a durable actor that is not a grain.
     pub(in crate::actor) fn check_route_tell(&self, message: P) -> Result<P, TellError<P>> {
-        if let Target::Local(cell) = &self.unlinked().target
+        if let Target::Local(cell) = &self.unwrapped().target
             && cell.base().vtable().is_durable()
             && cell.base().owner().is_none()
             && !(message.is_special() || message.only_reads() || message.is_idempotent())

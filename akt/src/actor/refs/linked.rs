@@ -27,14 +27,21 @@ impl<P: Protocol> ActorRef<P> {
     #[inline]
     pub(crate) fn linked_to(self, request: RequestLink) -> Self {
         if cfg!(feature = "http") && request.is_set() {
-            let actor = self.unlinked().clone();
+            let actor = self.unwrapped().clone();
             return Self::from_target(Arc::new(Linked { actor, request }));
         }
         self
     }
 
-    /// Returns the real reference behind a linked one, and otherwise this one.
-    pub(crate) fn unlinked(&self) -> &Self {
+    /// Returns an equal reference that has no link to a request. A subscription or a routee needs that, because its
+    /// messages belong to the request of their sender.
+    pub(crate) fn unlinked(&self) -> Self {
+        let unlinked = self.port().and_then(|port| port.unlinked());
+        unlinked.unwrap_or_else(|| self.clone())
+    }
+
+    /// Returns the real reference behind a [`Linked`] one, and otherwise this one. A grain's target has its own link.
+    pub(super) fn unwrapped(&self) -> &Self {
         self.port().and_then(|port| port.linked()).unwrap_or(self)
     }
 }
@@ -66,6 +73,10 @@ impl<P: Protocol> RefTarget<P> for Linked<P> {
 
     fn linked(&self) -> Option<&ActorRef<P>> {
         Some(&self.actor)
+    }
+
+    fn unlinked(&self) -> Option<ActorRef<P>> {
+        Some(self.actor.unlinked())
     }
 
     fn translates(&self) -> bool {

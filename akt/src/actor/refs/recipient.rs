@@ -92,7 +92,7 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
     }
 
     fn without_link(&self) -> Arc<dyn Tell<M>> {
-        Arc::new(self.unlinked().clone())
+        Arc::new(self.unlinked())
     }
 }
 
@@ -125,8 +125,7 @@ impl<M: Send + 'static> Recipient<M> {
         }
     }
 
-    /// Returns the recipient without its link to an HTTP request. A subscription needs that, because its messages
-    /// belong to their publisher.
+    /// See [`ActorRef::unlinked`].
     pub(crate) fn unlinked(self) -> Self {
         Self {
             target: self.target.without_link(),

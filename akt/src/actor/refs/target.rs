@@ -75,6 +75,12 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         None
     }
 
+    /// Returns an equal reference that has no link to an HTTP request, or `None` if this target has none.
+    #[doc(hidden)]
+    fn unlinked(&self) -> Option<ActorRef<P>> {
+        None
+    }
+
     /// Returns the actor's path.
     fn path(&self) -> ActorPath;
 

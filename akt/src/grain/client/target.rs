@@ -230,6 +230,21 @@ impl<P: WireProtocol + Send> RefTarget<P> for ClientTarget {
         Self::pace(self)
     }
 
+    fn unlinked(&self) -> Option<ActorRef<P>> {
+        if !self.request.is_set() {
+            return None;
+        }
+        Some(ActorRef::<P>::from_target(Arc::new(Self {
+            members: Arc::clone(&self.members),
+            held: self.held.clone(),
+            kind: self.kind,
+            key: self.key.clone(),
+            path: self.path.clone(),
+            is_durable: self.is_durable,
+            request: RequestLink::default(),
+        })))
+    }
+
     fn has_admission_control(&self) -> bool {
         self.is_durable
     }

@@ -44,12 +44,13 @@ impl ActorSystem {
         let actor = if is_settled(self) {
             resolve::<C>(self, key)
         } else {
-            ActorRef::from_target(Arc::new(EarlyTarget::<C> {
+            let early = ActorRef::<C::Messages>::from_target(Arc::new(EarlyTarget::<C> {
                 system: self.clone(),
                 unhosted: GrainTarget::<ByProtocol<C>>::reference(self, key.clone()),
                 key,
                 resolved: OnceLock::new(),
-            }))
+            }));
+            early.linked_to(self.request_link())
         };
         ContractRef::from_narrow_ref(actor.into())
     }
@@ -180,8 +181,9 @@ impl<C: GrainProtocol + ?Sized> EarlyTarget<C> {
         if self.resolved.get().is_none() && !is_settled(&self.system) {
             return &self.unhosted;
         }
+        // The first user may be a route, whose request must not stay in the reference.
         self.resolved
-            .get_or_init(|| resolve::<C>(&self.system, self.key.clone()))
+            .get_or_init(|| resolve::<C>(&self.system, self.key.clone()).unlinked())
     }
 }
 

@@ -109,6 +109,20 @@ impl Route {
         }
     }
 
+    /// Returns a copy that has no link to an HTTP request, or `None` if this route has none.
+    pub(in crate::grain) fn unlinked(&self) -> Option<Self> {
+        self.request.is_set().then(|| Self {
+            system: self.system.clone(),
+            vtable: self.vtable,
+            bytes: self.bytes.clone(),
+            host: self.host.clone(),
+            entry: self.entry.clone(),
+            cache: RouteCache::default(),
+            origin: self.origin.clone(),
+            request: RequestLink::default(),
+        })
+    }
+
     fn system(&self) -> &ActorSystem {
         match (&self.system, self.host.get()) {
             (Some(system), _) => system,

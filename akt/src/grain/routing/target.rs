@@ -80,6 +80,12 @@ impl<G: Callee> RefTarget<G::Messages> for GrainTarget<G> {
         })
     }
 
+    fn unlinked(&self) -> Option<ActorRef<G::Messages>> {
+        let route = self.route.unlinked()?;
+        let key = KeyOf(self.key.0.clone());
+        Some(ActorRef::from_target(Arc::new(Self { key, route })))
+    }
+
     fn path(&self) -> ActorPath {
         self.route.path(&self.key)
     }

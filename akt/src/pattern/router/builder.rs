@@ -253,7 +253,7 @@ impl<A: Actor> PoolBuilder<A> {
         if let Some(name) = &self.name {
             supervisor = supervisor.name(name.clone());
         }
-        let supervisor = supervisor.await?.as_actor_ref().unlinked().clone();
+        let supervisor = supervisor.await?.as_actor_ref().unlinked();
         let path = supervisor.path();
         if self.size == 0 {
             tracing::warn!(

@@ -133,13 +133,12 @@ impl<A: Actor> Router<A, Group> {
     /// Fails if the group already has 1024 routees or has stopped, or if a grain's `ctx.this()` is added
     /// [outside its start hook](RouterError::OutsideStartHook).
     pub fn add(&self, routee: &A::Ref) -> Result<bool, RouterError> {
-        // A routee's messages belong to the request of their sender, and not to the one that added it.
-        let actor = routee.as_actor_ref().unlinked();
+        let actor = routee.as_actor_ref();
         if self.core.tables.load().closed {
             return Err(RouterError::Stopped);
         }
         let seed = self.core.place_of(actor);
-        let new = Arc::new(Routee::new(actor.clone(), seed));
+        let new = Arc::new(Routee::new(actor.unlinked(), seed));
         let key = new.key();
         let would_be_lost = actor.cannot_subscribe_again();
         let (added, retired) = self.core.tables.change(|routees| {
