@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use akt::actor::AskFault;
 use akt::http::{Api, Json, Problem, as_service};
+use akt::pattern::router::Router;
 use akt::prelude::*;
+use akt::pubsub::PubSub;
 use akt_tests::support::Wait;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
@@ -57,6 +59,11 @@ impl Basket {
         }
         self.items.push(item);
         Ok(())
+    }
+
+    #[handler(message)]
+    pub fn on_item(&mut self, item: u32) {
+        self.items.push(item);
     }
 
     #[handler(local)]
@@ -151,6 +158,11 @@ impl Porter {
     }
 
     #[handler]
+    fn pubsub(&self, ctx: &Ctx<Self>) -> PubSub {
+        ctx.pubsub().unwrap()
+    }
+
+    #[handler]
     async fn weigh(&mut self, sink: SinkRef) -> Result<u32, AskFault> {
         sink.size().await
     }
@@ -192,6 +204,9 @@ struct Sale;
 
 /// The reference that the latest attempt at the way `keep` has found.
 static KEPT: Mutex<Option<TillRef>> = Mutex::new(None);
+
+/// The reference that the latest attempt at the way `task-keep` has given to its task.
+static KEPT_BASKET: Mutex<Option<BasketRef>> = Mutex::new(None);
 
 fn kept() -> TillRef {
     KEPT.lock().unwrap().clone().unwrap()
@@ -258,6 +273,7 @@ async fn add(
                 .start()
                 .unwrap();
         }
+        way if way.starts_with("publish") => publish(&system, way, &name, &items).await,
         way if way.starts_with("task") => in_task(system, way, name, items[0]).await?,
         way => relay(&system, way, name).await?,
     }
@@ -265,6 +281,20 @@ async fn add(
         return Err(Problem::unavailable());
     }
     Ok(Json(()))
+}
+
+async fn publish(system: &ActorSystem, way: &str, name: &str, items: &[u32]) {
+    let porter = system.spawn(Porter).await.unwrap();
+    let pubsub = porter.pubsub().await.unwrap();
+    let topic = pubsub.topic::<u32>(name).unwrap();
+    for &item in items {
+        let receipt = match (item, way) {
+            (0, _) => break,
+            (_, "publish") => topic.publish_acked(item).await,
+            _ => topic.publish_with_id(item.to_string(), item).await,
+        };
+        assert_eq!(receipt.unwrap().accepted.len(), 1);
+    }
 }
 
 /// Each task gets only one thing from its route.
@@ -286,6 +316,11 @@ async fn in_task(system: ActorSystem, way: &str, name: String, item: u32) -> Res
             let till = system.find::<Till>("till").unwrap();
             tokio::spawn(async move { Ok(till.sell().await?) })
         }
+        "task-keep" => tokio::spawn(async move {
+            *KEPT_BASKET.lock().unwrap() = Some(basket.clone());
+            basket.tell_message(1_u32).unwrap();
+            Ok(basket.add(1).await?)
+        }),
         "task-event" => tokio::spawn(async move {
             system.events().publish(Sale);
             Ok(())
@@ -369,7 +404,7 @@ fn serve(runtime: &Arc<Runtime>, node: &akt::Node) -> Server {
 
 fn start_on(store: &str) -> (Server, akt::Node) {
     let runtime = runtime();
-    let node = member(bare().store(store).grain::<Basket>(), None);
+    let node = member(bare().store(store).pubsub(|it| it).grain::<Basket>(), None);
     let node = runtime.wait(node.start()).unwrap();
     let till = async { node.system().spawn_with(Till::default).name("till").await };
     runtime.wait(till).unwrap();
@@ -378,6 +413,35 @@ fn start_on(store: &str) -> (Server, akt::Node) {
 
 fn start() -> (Server, akt::Node) {
     start_on("memory:")
+}
+
+/// The second server has no basket on its node.
+fn start_two() -> ([akt::Node; 2], [Server; 2]) {
+    let (server, node) = start();
+    let other = member(bare().pubsub(|it| it).grain::<Clerk>(), Some(&node));
+    let other = server.runtime.wait(other.start()).unwrap();
+    let remote = serve(&server.runtime, &other);
+    let servers = [server, remote];
+    for server in &servers {
+        eventually(
+            || send(server, "untyped/ready", "1", None),
+            |response| response.status == 204,
+        );
+    }
+    ([node, other], servers)
+}
+
+/// Subscribes each basket to the cluster topic of its name.
+fn subscribe(server: &Server, node: &akt::Node, names: [&str; 2]) {
+    server.runtime.wait(async {
+        let pubsub = node.pubsub().unwrap();
+        for name in names {
+            let basket = node.system().grain::<Basket>(name.into());
+            let topic = pubsub.topic::<u32>(name).unwrap();
+            topic.subscribe(basket.as_actor_ref()).unwrap();
+        }
+        pubsub.sync().await.unwrap();
+    });
 }
 
 #[test]
@@ -444,24 +508,15 @@ fn retry_makes_up_for_a_failed_call_only_in_the_same_order() {
 
 #[test]
 fn retry_doubles_no_effect_however_the_route_reaches_the_grain() {
-    let (server, node) = start();
-    let other = member(bare().grain::<Clerk>(), Some(&node));
-    let other = server.runtime.wait(other.start()).unwrap();
-    // The second server has no basket on its node.
-    let remote = serve(&server.runtime, &other);
-    let servers = [server, remote];
-    for server in &servers {
-        eventually(
-            || send(server, "untyped/ready", "1", None),
-            |response| response.status == 204,
-        );
-    }
+    let (nodes, servers) = start_two();
+    subscribe(&servers[0], &nodes[0], ["publish-0", "publish-1"]);
 
     // The client retries after none of these statuses.
     let ways = [
         ("in-turn", 1, 204),
         ("transaction", 1, 204),
         ("untyped", 1, 204),
+        ("publish", 1, 204),
         ("actor", 2, 500),
         ("actor-transaction", 2, 404),
         ("grain", 2, 500),
@@ -487,6 +542,19 @@ fn retry_doubles_no_effect_however_the_route_reaches_the_grain() {
             assert_eq!(post(Some("1")), repeat, "{name}");
             assert_eq!(items(server, &name).len(), 4 * calls, "{name}");
         }
+    }
+}
+
+#[test]
+fn retry_delivers_each_published_message_that_has_a_new_id() {
+    let (nodes, servers) = start_two();
+    let names = ["near", "far"];
+    subscribe(&servers[0], &nodes[0], names);
+    for (server, name) in servers.iter().zip(names) {
+        let path = format!("publish-with-id/{name}");
+        send(server, &path, "10", Some("1"));
+        assert_eq!(send(server, &path, "12", Some("1")).status, 204, "{name}");
+        assert_eq!(items(server, name), [1, 2], "{name}");
     }
 }
 
@@ -541,6 +609,24 @@ fn reference_of_a_refused_retry_serves_other_requests_and_subscriptions() {
     let _subscription = events.subscribe_actor::<Sale>(kept().recipient());
     events.publish(Sale);
     assert_eq!(sales(), before + 2);
+
+    for status in [204, 409] {
+        assert_eq!(send(&server, "task-keep/b", "1", Some("1")).status, status);
+    }
+    let basket = KEPT_BASKET.lock().unwrap().take().unwrap();
+    server.runtime.wait(async {
+        let _subscription = events.subscribe_actor::<u32>(basket.recipient());
+        events.publish(2_u32);
+
+        let topic = server.system.topic::<u32>("items").unwrap();
+        topic.subscribe(basket.as_actor_ref()).unwrap();
+        assert_eq!(topic.publish(3).taken, 1);
+
+        let group = Router::<Basket, _>::group(&server.system).build();
+        group.add(&basket).unwrap();
+        group.reference().tell_message(4_u32).unwrap();
+    });
+    assert_eq!(items(&server, "b"), [1, 1, 2, 3, 4]);
 }
 
 #[test]
