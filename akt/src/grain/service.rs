@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::actor::{ActorPath, AnyRef, InboundCall, SendFault};
-use crate::base::time;
+use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, TaskHandle};
 use crate::grain::client::Destination;
@@ -214,6 +214,10 @@ impl Service {
             system.on_shutdown_of_part(Phase::CLOSE, "grains", || async move {
                 if let Some(service) = closing.upgrade() {
                     service.reject_held();
+                    // A stop hook's tell is held if it follows other held calls.
+                    if let Some(links) = &service.coordinator().hosting.links {
+                        time::within(limits::DATACENTER_TIMEOUT, links.flush_held()).await;
+                    }
                 }
                 drop(running);
             }),

@@ -296,6 +296,46 @@ async fn call_to_a_foreign_home_outlasts_an_outage_of_the_local_store() {
     store.heal();
 }
 
+/// While the flag is set, a read of keys takes almost as long as the check of a call waits for one.
+struct SluggishListing(Arc<AtomicBool>);
+
+impl Hooks for SluggishListing {
+    fn before(&self, operation: &'static str, _: usize) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            if operation == "list" && self.0.load(Ordering::Relaxed) {
+                let never = std::future::pending::<()>();
+                let _ = tokio::time::timeout(Duration::from_millis(1500), never).await;
+            }
+            Ok(())
+        })
+    }
+}
+
+#[tokio::test]
+async fn burst_of_calls_to_a_foreign_home_does_not_wait_for_a_slow_local_store() {
+    let plane = plane();
+    let store = MemoryStore::new();
+    let kind = || GrainKind::<Wallet>::default().home(home);
+    let (first, _us) = pair(
+        with_wallets("eu", &plane, &store, kind()),
+        with_wallets("us", &plane, &MemoryStore::new(), kind()),
+    )
+    .await;
+    let is_slow = Arc::new(AtomicBool::new(false));
+    let slow = Wrapper::new(Arc::new(store), SluggishListing(Arc::clone(&is_slow)));
+    let second = bare(config("eu", &plane).trust(["eu", "us"]));
+    let second = join(second.store(slow).grain_kind(kind()), &first).await;
+    reaches(&second, "us", 1).await;
+
+    // At 64 keys for each read, checking all of these would take 70 seconds.
+    is_slow.store(true, Ordering::Relaxed);
+    for key in (1..6000).step_by(2) {
+        second.grain::<Wallet>(key).add().tell().unwrap();
+    }
+    within(second.grain::<Wallet>(1).add()).await.unwrap();
+    is_slow.store(false, Ordering::Relaxed);
+}
+
 #[tokio::test]
 async fn grain_that_a_changed_static_moves_refuses_calls() {
     static HAS_MOVED: AtomicBool = AtomicBool::new(false);

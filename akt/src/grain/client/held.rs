@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use futures_core::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
@@ -31,6 +32,9 @@ use crate::wire::KindId;
 
 /// The most calls that wait for the next check.
 const CAPACITY: usize = 65_536;
+
+/// From this many held calls on, a `send` waits until they were sent.
+const PACING_THRESHOLD: u64 = 1024;
 
 /// How often a call that has found a full queue is tried again.
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(1);
@@ -222,6 +226,16 @@ impl HeldCalls {
             hops: 0,
             is_accepted,
         }
+    }
+
+    /// Returns what a `send` must wait for. The connection cannot pace it, because its pings overtake the held calls.
+    pub(super) fn pace(self: &Arc<Self>) -> Option<BoxFuture<'static, ()>> {
+        let is_holding = self.is_holding.load(Ordering::Acquire);
+        if !is_holding || self.progress().unfinished < PACING_THRESHOLD {
+            return None;
+        }
+        let held = Arc::clone(self);
+        Some(Box::pin(async move { held.flush().await }))
     }
 
     /// Waits until the calls that are held now were sent or refused.

@@ -101,7 +101,7 @@ impl Links {
     }
 
     /// Waits until the calls that are held now were sent or refused.
-    pub(super) async fn flush_held(&self) {
+    pub(in crate::grain) async fn flush_held(&self) {
         for held in self.held.values() {
             held.flush().await;
         }

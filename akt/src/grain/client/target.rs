@@ -127,6 +127,9 @@ impl ClientTarget {
     }
 
     fn pace(&self) -> Option<BoxFuture<'static, ()>> {
+        if let Some(flushed) = self.held.as_ref().and_then(HeldCalls::pace) {
+            return Some(flushed);
+        }
         let (to, target) = self.route()?;
         self.members.remote.pace(to, target)
     }

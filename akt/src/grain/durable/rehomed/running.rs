@@ -37,6 +37,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long calls wait for a failing store, before it counts as down.
 const OUTAGE_TIME: Duration = Duration::from_secs(2);
 
+/// After this time, the rest of a batch of calls is sent unchecked. Otherwise, a store that reads more slowly than
+/// the calls arrive would make all of them time out.
+const BATCH_TIME: Duration = Duration::from_secs(2);
+
+/// Keeps the scan from competing with the grains for the store, since all hosts begin it at about the same time.
+const PAGE_INTERVAL: Duration = Duration::from_millis(10);
+
 /// How many keys of held calls are looked up at once.
 const CONCURRENT_READS: usize = 64;
 
@@ -121,7 +128,11 @@ impl KindCheck {
     /// Returns the error for each of the `keys` whose calls must fail.
     async fn errors_for(&self, keys: &[Vec<u8>]) -> BTreeMap<Vec<u8>, StoreError> {
         let mut errors = BTreeMap::new();
+        let deadline = time::later(time::now(), BATCH_TIME);
         for chunk in keys.chunks(CONCURRENT_READS) {
+            if time::now() >= deadline && !self.has_stranded.load(Ordering::Relaxed) {
+                break;
+            }
             if !self.is_store_down.load(Ordering::Relaxed) {
                 if let Some(found) = time::within(OUTAGE_TIME, self.keep_looking_up(chunk)).await {
                     errors.extend(found);
@@ -255,7 +266,10 @@ impl KindCheck {
             let result = read.await;
             match result {
                 Ok((Some(grain), _)) => return Some(grain.home),
-                Ok((None, next)) => from = next?,
+                Ok((None, next)) => {
+                    from = next?;
+                    time::sleep(PAGE_INTERVAL).await;
+                }
                 Err(error) => {
                     tracing::debug!(%error, "failed to check for changed homes");
                     time::sleep(STORE_TIMEOUT).await;
