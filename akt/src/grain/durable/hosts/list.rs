@@ -302,13 +302,17 @@ mod tests {
 
     #[test]
     fn golden_files_load() {
-        let current = HostRecord {
+        let with_lease = || HostRecord {
             has_started_alone: true,
             lease_seconds: 60,
             may_await_lease: true,
             ..host("eu", 7)
         };
-        for (version, expected) in [(1, host("eu", 7)), (2, current)] {
+        let current = HostRecord {
+            home_functions: vec![(WITH_HOME, u64::MAX)],
+            ..with_lease()
+        };
+        for (version, expected) in [(1, host("eu", 7)), (2, with_lease()), (3, current)] {
             let root = env!("CARGO_MANIFEST_DIR");
             let path = format!("{root}/../tests/compat/host-record-{version}.cbor");
             let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");

@@ -96,3 +96,31 @@ async fn empty_write(store: &dyn Store) -> Result<Write, StoreError> {
     let row = created.pop().unwrap_or_default();
     Ok(Write::new(entity(), row.epoch, row.sequence))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
+    #[test]
+    fn record_matches_its_golden_file() {
+        let grain = MovedGrain {
+            row: ListedEntity {
+                key: Bytes::from_static(b"key"),
+                epoch: 3,
+                ..ListedEntity::default()
+            },
+            home: "us".to_owned(),
+        };
+        let record = grain.record("shop.Cart");
+        let stored = [KEY.as_bytes(), &*record.name, &*record.data].concat();
+
+        let root = env!("CARGO_MANIFEST_DIR");
+        let path = format!("{root}/../tests/compat/moved-grain-1.bin");
+        let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write");
+        if may_write && !std::fs::exists(&path).unwrap() {
+            std::fs::write(&path, &stored).unwrap();
+        }
+        assert_eq!(std::fs::read(path).unwrap(), stored);
+    }
+}
