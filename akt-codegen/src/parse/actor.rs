@@ -2,7 +2,7 @@
 
 use proc_macro2::TokenStream;
 use syn::parse::{ParseStream, Parser};
-use syn::{Data, DeriveInput, Ident, LitInt, LitStr, Type, parenthesized};
+use syn::{Data, DeriveInput, Ident, LitInt, LitStr, Meta, Type, parenthesized};
 
 use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::actor::{Actor, DurationLit, Kind, Passivation, Requests, States};
@@ -11,6 +11,7 @@ use crate::model::name;
 use crate::parse::args::{Options, Spec, bad_value, number_in};
 use crate::parse::head::Head;
 use crate::parse::mailbox::mailbox;
+use crate::syntax::mentions;
 
 const ACTOR: Spec = Spec {
     attribute: "`#[actor]`",
@@ -134,7 +135,18 @@ fn named_fields(item: &TokenStream) -> Vec<(TokenStream, Ident)> {
         let conditions = ForwardedAttrs::from(&field.attrs).conditions;
         Some((conditions, field.ident.clone()?))
     };
-    data.fields.iter().filter_map(named).collect()
+    // Taking the address of a field uses it. One that nothing else uses is not migrated, and needs no name.
+    let used = data.fields.iter().filter(|it| !is_expected_unused(it));
+    used.filter_map(named).collect()
+}
+
+fn is_expected_unused(field: &syn::Field) -> bool {
+    field.attrs.iter().any(|attribute| match &attribute.meta {
+        Meta::List(list) if list.path.is_ident("expect") => mentions(&list.tokens, &|lint| {
+            lint == "dead_code" || lint == "unused"
+        }),
+        _ => false,
+    })
 }
 
 fn with_head(

@@ -462,6 +462,8 @@ struct RenamedRange {
     top: u64,
     #[cfg(false)]
     high: u64,
+    #[expect(dead_code, reason = "the generated code must not use this field")]
+    unused: u64,
 }
 
 #[handlers]
@@ -507,9 +509,13 @@ async fn value_reaches_only_the_field_with_its_name() {
 
 #[tokio::test]
 async fn renamed_field_keeps_its_value() {
-    let kind = GrainKind::<RenamedRange>::new(|_| RenamedRange { low: 0, top: 0 })
-        .migrate(|range| &mut range.low)
-        .migrate(|range| &mut range.top);
+    let kind = GrainKind::<RenamedRange>::new(|_| RenamedRange {
+        low: 0,
+        top: 0,
+        unused: 0,
+    })
+    .migrate(|range| &mut range.low)
+    .migrate(|range| &mut range.top);
     let node = replace(raised_range().await, member("new", &[]).grain_kind(kind)).await;
     assert_eq!(node.grain::<RenamedRange>(1).numbers().await, Ok((0, 1, 0)));
     node.shutdown().await;
