@@ -213,7 +213,7 @@ mod tests {
                 .iter()
                 .enumerate()
                 .partition(|(index, _)| index % 10 == 0);
-            for batch in free.chunks_exact(BATCH) {
+            for batch in free.as_chunks::<BATCH>().0 {
                 depot.put(std::array::from_fn(|index| *batch[index].1));
             }
 

@@ -617,7 +617,7 @@ mod tests {
             for state in [
                 State::NotStarted,
                 State::Active(journal.clone()),
-                State::Extended(journal.clone()),
+                State::Extended(journal),
                 State::Completed(Bytes::new()),
                 State::Compensated(Cause::Failed(Bytes::new())),
                 State::Abandoned,

@@ -361,7 +361,7 @@ async fn stored_calls_run_during_frequent_aborts_and_panics() {
         store.inject(Fault::Slow(secs(1) / 20));
         let [room, decliner] = [0, DECLINER].map(|key| node.grain::<Room>(key));
         let buyer = async |first| {
-            for turn in first.. {
+            for turn in first..u64::MAX {
                 match turn % 10 {
                     0 if panics => drop(room.crash().await),
                     0 => declined(&node, (room.add(1), decliner.decline())).await,

@@ -249,7 +249,7 @@ fn is_linearizable(history: &[Access]) -> bool {
 async fn load(node: Node, is_writer: bool, now: impl Fn() -> i64, record: impl Fn(Access)) {
     let run = async |key: u64| {
         let register = node.grain::<Register>(key);
-        for turn in key.. {
+        for turn in key..u64::MAX {
             tokio::time::sleep(SECOND / 5).await;
             let began = now();
             let is_write = is_writer && turn % 2 == 0;

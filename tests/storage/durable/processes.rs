@@ -57,7 +57,7 @@ async fn serve(_: &Path) {
 async fn call(node: Node, caller: u64) {
     let mut ticks = tokio::time::interval(Duration::from_millis(50));
     ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    for id in u64::from(std::process::id()) << 32 | caller << 24.. {
+    for id in u64::from(std::process::id()) << 32 | caller << 24..u64::MAX {
         let key = (id + caller) % KEYS;
         let began = Instant::now();
         let position = loop {

@@ -125,7 +125,7 @@ async fn report_readiness(node: Node) {
 
 async fn keep_adding(node: Node, key: u64) {
     let mut ticks = ticks();
-    for call in 0u64.. {
+    for call in 0..u64::MAX {
         ticks.tick().await;
         let began = Instant::now();
         let value = add(&node, key, call).await;

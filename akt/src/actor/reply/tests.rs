@@ -257,6 +257,7 @@ mod real {
     #[test]
     fn caller_drop_is_visible_despite_panicking_waker_drop() {
         struct Bomb;
+        #[allow(clippy::manual_noop_waker, reason = "its destructor is what matters")]
         impl Wake for Bomb {
             fn wake(self: Arc<Self>) {}
         }

@@ -241,13 +241,13 @@ pub(in crate::remote) mod tests {
     #[test]
     fn malformed_kind_is_refused() {
         for kind in kinds() {
-            let whole = encoded(&kind);
+            let mut whole = encoded(&kind);
             for length in 0..whole.len() {
                 assert_eq!(read(whole.slice(..length)), Err(MalformedKind::Truncated));
             }
             let archived = decode(&mut whole.clone(), NO_HANDLER, Encoding::Archived);
             assert_eq!(archived, Err(MalformedKind::Header));
-            let for_handler = decode(&mut whole.clone(), MethodId::of("read"), Encoding::Named);
+            let for_handler = decode(&mut whole, MethodId::of("read"), Encoding::Named);
             assert_eq!(for_handler.is_ok(), kind.names_handler(), "{kind:?}");
         }
         for tag in [0, UNSUBSCRIBED + 1] {
