@@ -175,4 +175,11 @@ where
 {
     type Key = AccountId;
     const IDLE: ::core::time::Duration = ::akt::__private::GRAIN_IDLE;
+    #[inline]
+    fn list_field_addresses(
+        __grain: &Self,
+        __fields: &mut ::akt::__private::FieldAddresses,
+    ) {
+        __fields.insert("balance", &raw const __grain.balance);
+    }
 }

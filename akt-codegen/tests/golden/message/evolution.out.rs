@@ -145,6 +145,7 @@ impl ::akt::__private::Schema for Transfer {
     const VERSION: ::core::primitive::u32 = 3;
     fn describe(__schema: &mut ::akt::__private::SchemaWriter) {
         __schema.version(3);
+        __schema.annotate_previous::<TransferV2>();
         __schema
             .structure(
                 "bank.Transfer",
