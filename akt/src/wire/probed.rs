@@ -29,9 +29,9 @@ pub const BY_BOTH: u8 = 3;
 pub const BY_BLANKS: u8 = 4;
 
 /// What `Debug` shows for the usual defaults. A number counts only as a field, because a random ID may be an
-/// array of numbers.
-const BLANKS: [&str; 9] = [
-    "\"\"", "None", "[]", "{}", ": false", ": 0,", ": 0 }", ": 0.0,", ": 0.0 }",
+/// array of numbers. It must count alike at the end of a map, because a hash table's order differs between copies.
+const BLANKS: [&str; 11] = [
+    "\"\"", "None", "[]", "{}", ": false", ": 0,", ": 0 }", ": 0}", ": 0.0,", ": 0.0 }", ": 0.0}",
 ];
 
 /// How the usual placeholders for a secret begin.

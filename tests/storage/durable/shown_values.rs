@@ -153,6 +153,16 @@ async fn write_is_refused_only_if_a_part_is_lost() {
         cases.extend(values.map(|value| (value, password.is_empty())));
     }
 
+    // A zero is a usual default, and each copy of this map shows it in another place.
+    let few_roles = || [("none".to_owned(), 0), ("all".to_owned(), 1)].into();
+    cases.extend((0..50).map(|_| {
+        let login = Login {
+            roles: few_roles(),
+            password: String::new(),
+        };
+        (Value::Untagged(Untagged::Login(login)), true)
+    }));
+
     let (node, shelf) = deploy::<Shelf>(&MemoryStore::new()).await;
     for (value, is_whole) in cases {
         let shown = format!("{value:?}");
