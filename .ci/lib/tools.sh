@@ -128,8 +128,7 @@ build_standard_library() {
   printf '[package]\nname = "empty"\nedition = "2024"\n[profile.release]\nopt-level = 1\n[workspace]\n' >"$build/Cargo.toml"
   RUSTC_BOOTSTRAP=1 RUSTFLAGS='' cargo build --quiet --release -Zbuild-std=std,panic_unwind,test --target "$2" \
     --manifest-path "$build/Cargo.toml" --target-dir "$build"
-  rm "$build/$2"/release/deps/libempty-*
-  mv "$build/$2"/release/deps/*.{rlib,rmeta} "$1/lib"
+  find "$build/$2" \( -name '*.rlib' -o -name '*.rmeta' \) ! -name 'libempty*' -exec mv -t "$1/lib" {} +
   rm -rf "$build"
   if [[ $2 == *-windows-gnu ]]; then
     for object in rsbegin rsend; do

@@ -32,6 +32,13 @@ pub fn rerun_test() -> Command {
     command
 }
 
+/// Returns the folder in which cargo puts the programs of this build, such as `target/debug`.
+pub fn programs_folder() -> std::path::PathBuf {
+    // A test is in `build/PACKAGE/HASH/out` below it.
+    let test = std::env::current_exe().expect("the test binary");
+    test.ancestors().nth(5).expect("cargo's layout").to_owned()
+}
+
 /// Returns unused addresses in ascending order, for a test that must know them before it binds them.
 /// They differ only in their ports, because macOS has no other loopback address than 127.0.0.1.
 pub fn free_addresses<const N: usize>() -> [SocketAddr; N] {

@@ -1,4 +1,4 @@
-//! Calls to an invalid handler report no further errors, however the reply is used.
+//! Calls to an invalid handler report no further errors, except that rustc refuses a method call after `?`.
 use akt::prelude::*;
 
 #[actor]

@@ -4,11 +4,13 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::{env, fs};
 
-/// Returns the newest build of the proc-macro library next to this test binary.
+/// Returns the newest build of the proc-macro library.
 fn library() -> PathBuf {
-    let test = env::current_exe().unwrap();
-    let beside = fs::read_dir(test.parent().unwrap()).unwrap();
-    let libraries = beside.map(|entry| entry.unwrap().path()).filter(|path| {
+    let folder = akt_tests::support::programs_folder().join("build/akt-macros");
+    let builds = fs::read_dir(&folder).unwrap();
+    let outputs = builds.filter_map(|build| fs::read_dir(build.unwrap().path().join("out")).ok());
+    let files = outputs.flatten().map(|entry| entry.unwrap().path());
+    let libraries = files.filter(|path| {
         let name = path.file_stem().unwrap().to_string_lossy();
         let of_macros = name.trim_start_matches("lib").starts_with("akt_macros-");
         of_macros
@@ -17,7 +19,7 @@ fn library() -> PathBuf {
                 .is_some_and(|end| end == env::consts::DLL_EXTENSION)
     });
     let newest = libraries.max_by_key(|path| path.metadata().unwrap().modified().unwrap());
-    newest.unwrap_or_else(|| panic!("cargo builds the macros beside {}", test.display()))
+    newest.unwrap_or_else(|| panic!("cargo builds the macros in {}", folder.display()))
 }
 
 /// Returns a rustc command. akt need not be linked, because the macros run before that causes

@@ -220,12 +220,7 @@ fn script(api: &Api, template: &Value, name: &str, ip: &str, certificates: &Path
 
 /// Returns the path of a program that `.ci/services` has built.
 fn program(name: &str) -> PathBuf {
-    std::env::current_exe()
-        .unwrap()
-        .ancestors()
-        .nth(2)
-        .unwrap()
-        .join(name)
+    akt_tests::support::programs_folder().join(name)
 }
 
 fn port<'a>(container: &'a Value, name: &str) -> &'a Value {

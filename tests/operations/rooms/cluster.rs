@@ -11,8 +11,7 @@ use crate::http::nginx::{Nginx, site_of_the_manual};
 
 /// Returns a command for the example, without the developer's own model or store.
 pub fn program() -> Command {
-    let test = std::env::current_exe().unwrap();
-    let path = test.ancestors().nth(2).unwrap().join("rooms");
+    let path = akt_tests::support::programs_folder().join("rooms");
     assert!(path.exists(), "add `--test it`, which builds the examples");
     let mut command = Command::new(path);
     command.env_clear();

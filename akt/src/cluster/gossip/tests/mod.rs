@@ -279,7 +279,10 @@ fn frames_that_hide_their_size_count_as_full_blocks() {
     let mut two = zstd::bulk::compress(b"x", 0).unwrap();
     two.extend(zstd::bulk::compress(&vec![0; 60_000], 0).unwrap());
     // A stream does not know its size when it begins.
-    let unsized_frame = zstd::stream::encode_all(&vec![0; 60_000][..], 0).unwrap();
+    let mut stream = zstd::stream::Encoder::new(Vec::new(), 0).unwrap();
+    std::io::Write::write_all(&mut stream, &vec![0; 60_000]).unwrap();
+    std::io::Write::flush(&mut stream).unwrap();
+    let unsized_frame = stream.finish().unwrap();
     // No frame at all.
     for bytes in [two, unsized_frame, vec![1, 2, 3], Vec::new()] {
         let sixteen = message(ACK, &[&block(1, &bytes).repeat(16), &[0]]);
