@@ -22,7 +22,6 @@ mod inline;
 #[cfg(any(feature = "remote", feature = "persistence"))]
 mod linger;
 mod pool;
-mod prefetch;
 mod run_queue;
 mod runnable;
 pub(crate) mod task;
@@ -38,7 +37,6 @@ pub(crate) use inline::{InlineTicket, NextActor, TicketWatch, help, release_tick
 #[cfg(any(feature = "remote", feature = "persistence"))]
 pub(crate) use linger::{Linger, LingerLimit};
 pub(crate) use pool::{Dispatcher, Handle, Owner};
-pub(crate) use prefetch::{prefetch, prefetch_bytes};
 pub(crate) use runnable::{After, Fairness, Home, Pace, Pinned, RunVTable, Runnable, TaskHead};
 pub(crate) use timer::{Fire, TimerId, TimerService};
 pub(crate) use wait_queue::in_line;

@@ -31,14 +31,6 @@ use crate::actor::traits::Actor;
 
 /// On the way from the mailbox to the handler, in this order.
 impl Turn<'_> {
-    /// Restores the session of an idle durable grain first, so that its memory arrives during the other checks.
-    #[cfg_attr(not(debug_assertions), inline(always))]
-    pub(in crate::actor::cell) fn before_turn<A: Actor>(&mut self) {
-        if const { A::DURABILITY.is_some() } {
-            self.unpark_session();
-        }
-    }
-
     /// Holds back the next message while the state is invalid or the store is behind.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(in crate::actor::cell) fn check_store<A: Actor>(&mut self) -> Next {

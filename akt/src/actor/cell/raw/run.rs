@@ -26,16 +26,13 @@ use crate::actor::cell::backlog::Position;
 use crate::actor::cell::turn::{Exit, Next, Turn};
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::catch;
-use crate::dispatch::{After, Pace, TaskHead, prefetch_bytes};
+use crate::dispatch::{After, Pace, TaskHead};
 use crate::queue::{MpscQueue, Popped, Settle};
 
 /// # Safety
 /// `head` is the start of a live `Cell<A>`, and the caller passes on its claim.
 #[allow(unsafe_code)]
 pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After {
-    if const { A::DURABILITY.is_some() } {
-        prefetch_bytes(head.as_ptr().cast(), size_of::<Cell<A>>());
-    }
     // SAFETY: once the actor is released, nothing else runs before the guard is dropped.
     let entered = unsafe { Entered::new(head.cast()) };
     // SAFETY: guaranteed by the caller, and the turn is not used after the release.

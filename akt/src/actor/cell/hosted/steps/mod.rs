@@ -44,7 +44,6 @@ use crate::actor::undo::UndoFlag;
 use crate::actor::{DeadLetter, DeadLetterReason};
 use crate::base::limits::{STORE_PAGE, STORE_RETRY};
 use crate::base::time::{self, Instant};
-use crate::dispatch::prefetch;
 use crate::supervision::Failure;
 
 /// The engine's side of a durable activation.
@@ -203,14 +202,8 @@ impl Turn<'_> {
 
     #[inline(never)]
     fn restore_session(&mut self) {
-        let base = self.base();
-        // An idle grain is rarely in the cache.
-        if let Some(owner) = base.owner() {
-            prefetch(&**owner);
-        }
-        let parked = base.parked_gate().and_then(|parked| parked.lock().take());
-        if let Some(gate) = parked {
-            prefetch(&*gate);
+        let parked = self.base().parked_gate();
+        if let Some(gate) = parked.and_then(|parked| parked.lock().take()) {
             let extras = self
                 .claim
                 .extras()
