@@ -4,10 +4,17 @@
 # These need no server. `.ci/run` still opens the SQLite store of each release.
 LONG_TESTS=(
   ::sqlite_imports::
+  durable::busy_nodes:: durable::hang_ups:: durable::overload::spike
   durable::model::sqlite_matches_the_model
+  durable::processes::sqlite_loses_nothing_to_kills saga::processes::sqlite_transfers
+  grain::eviction::memory::
+  remote::processes::faults_cause_no_duplicates
+  simulation::crashes::restarted_node_joins simulation::liveness::every_key_replies
+  simulation::references::each_cell_matches_the_manual
   simulation::processes::five_processes_are_linearizable
-  simulation::start_hooks::one_of_each_after_lost_leases
+  simulation::start_hooks::one_of_each_after_lost_leases simulation::start_hooks::one_of_each_after_moves
   simulation::stores::members_join_and_restart_while
+  simulation::stores::only_seed_restarts simulation::stores::partition_and_restarts
   simulation::stores::node_without_its_key_store_hands_over
 )
 
@@ -17,9 +24,8 @@ LONG_POSTGRES_TESTS=(
   v0_1_1::postgres:: v0_1_2::postgres:: v0_1_3::postgres:: v0_1_4::postgres::
   durable::fresh_reads::processes_are_linearizable_on_postgres
   durable::model::postgres_matches_the_model
-  durable::postgres_cost::dead_records
-  durable::postgres_cost::no_plan_depends_on_the_statistics
-  durable::postgres_cost::quiet_cluster
+  durable::locks:: durable::postgres_budget:: durable::postgres_cost:: durable::postgres_failover::
+  durable::postgres_maintenance:: durable::postgres_urls::
 )
 
 # Prints the arguments that make a test binary skip the given filters.
