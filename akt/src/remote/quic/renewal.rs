@@ -104,7 +104,7 @@ impl Shared {
         Some([SIGNATURE_CONTEXT, &secret].concat())
     }
 
-    /// A peer that does not know the request closes the connection when the old certificate expires.
+    /// Sends the peer the new certificate chain, with a signature that proves that this node has its key.
     fn present(&self, identity: &Identity) -> Option<()> {
         let (scheme, signature) = identity.sign(&self.challenge(self.connection.side())?)?;
         let renewal = Renewal {

@@ -59,8 +59,8 @@ pub(super) fn complete(mut given: Parameters) -> Result<Completed, StoreError> {
     if variable("PGREQUIRESSL").is_some_and(|value| value.starts_with('1')) {
         parameters.set_default("sslmode", "require");
     }
-    // Released versions ignore the environment, and accept any string that names a host. It must
-    // not lead them to other data after an upgrade.
+    // akt 0.1.1 ignored the environment, and accepted any string that names a host. A variable must
+    // not lead a node away from the data that was stored under such a string.
     let has_host = given.get("host").or(given.get("hostaddr")).is_some();
     if has_host {
         check_same_database(&given, &parameters)?;

@@ -1,7 +1,7 @@
 //! Chooses the PostgreSQL schema that holds a store's tables.
 //!
 //! akt's statements search only that schema, so they never fall through to another store's tables.
-//! Released versions use the first tables that they find on the search path. Where that could be
+//! akt 0.1.1 stored its data in the first tables that it found on the search path. Where that could be
 //! another schema than the one chosen here, the URL must say which is meant.
 
 use tokio_postgres::Client;
