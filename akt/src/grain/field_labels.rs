@@ -2,7 +2,8 @@
 //!
 //! `migrate` gets only a function, so a field's name is found by the address that the function returns for a grain.
 //! Values are matched by that name, and those that share a name or have none are matched by their order. A value whose
-//! name the receiver lacks is matched by its position, which allows a rename.
+//! name the receiver lacks is matched by its position, which allows a rename. Values that are matched by their order must
+//! [differ in their types](super::migration::Migration::check_names), so that a start notices a change of that order.
 
 use std::ops::Range;
 

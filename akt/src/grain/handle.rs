@@ -573,6 +573,15 @@ pub enum GrainsError {
         /// The migrated type, and the format of that part.
         problem: String,
     },
+    /// Two [migrated](GrainKind::migrate) values have the same type, and no names that would keep a later release
+    /// from exchanging them.
+    #[error("cannot host the grain kind `{name}`: {problem}")]
+    MigratedWithoutName {
+        /// The name of the kind.
+        name: &'static str,
+        /// The type of the values, and the fix.
+        problem: String,
+    },
     /// The node could not read a [migrated](GrainKind::migrate) field of a running node's grains.
     #[error(
         "`{name}` would lose the state that {host} hands off: {problem} (to give that state up, set \

@@ -58,6 +58,8 @@ pub struct GrainKind<G: Grain> {
 pub(crate) struct Registration {
     pub(super) vtable: &'static KindVTable,
     pub(super) factory: Box<Factory>,
+    /// Creates a grain for the checks of a start, if the factory needs no key.
+    pub(super) sample: Option<fn() -> Box<dyn Any>>,
     /// Starts an activation from the result of `factory`.
     pub(super) spawn: Spawn,
     pub(super) options: SpawnOptions,
@@ -252,6 +254,7 @@ impl<G: Grain> GrainKind<G> {
                 Some(key) => Box::new(factory(key)),
                 None => wrong_kind(),
             }),
+            sample: None,
             spawn: spawn::<G>,
             options: SpawnOptions::default(),
             restart_factory: restart_factory::<G>,
@@ -505,8 +508,10 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// Call this once for each field, and add a new one last. Releases match the fields by their names in the grain,
     /// and a renamed field by the position of its call. Several parts of one field are matched by the order of their
-    /// calls, and so are the fields that are behind a pointer or in a tuple struct. A grain keeps the fields of a
-    /// later release, at any depth, and takes them along in its next handoff.
+    /// calls, and so are the fields that are behind a pointer or in a tuple struct. Two such values must not have the
+    /// same type, or the node [fails to start](super::GrainsError::MigratedWithoutName). If the kind has a factory,
+    /// each activation fails instead. A grain keeps the fields of a later release, at any depth, and takes them along
+    /// in its next handoff.
     ///
     /// A node fails to start if its types cannot read every value of a running host's types, unless its types have
     /// run in the cluster before.
@@ -532,7 +537,9 @@ impl<G: Grain> GrainKind<G> {
 impl<G: GrainSpec> Default for GrainKind<G> {
     /// Creates grains with `Default::default()`.
     fn default() -> Self {
-        Self::new(|_| G::fresh())
+        let mut kind = Self::new(|_| G::fresh());
+        kind.erased.sample = Some(|| Box::new(G::fresh()));
+        kind
     }
 }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 use super::proto::{MigratedKind, Request, Response};
 use super::{GrainsBuilder, GrainsError, executable};
 use crate::base::join::join_all;
-use crate::base::time;
+use crate::base::{panic, time};
 use crate::cluster::Cluster;
 use crate::remote::NodeId;
 use crate::wire::{TypeShape, is_same_type_name};
@@ -25,6 +25,7 @@ const EARLIER_RELEASES: usize = 8;
 impl GrainsBuilder {
     pub(crate) async fn check_migrated_types(mut self) -> Result<Self, GrainsError> {
         self.check_migrated_codecs()?;
+        self.check_migrated_names()?;
 
         let mut own = Vec::new();
         for kind in &self.kinds {
@@ -84,6 +85,24 @@ impl GrainsBuilder {
             self.hosting.migrated.push(types);
         }
         Ok(self)
+    }
+
+    /// Only a grain shows the names of its migrated values. If that needs a key, each activation does this check.
+    fn check_migrated_names(&self) -> Result<(), GrainsError> {
+        for kind in &self.kinds {
+            if let Some(migration) = &kind.migration
+                && let Some(sample) = kind.sample
+                && migration.needs_names()
+            {
+                // An activation reports a panic.
+                let checked = panic::catch(|| migration.check_names(&mut *sample()));
+                if let Ok(Err(problem)) = checked.map_err(panic::discard) {
+                    let name = kind.name().text;
+                    return Err(GrainsError::MigratedWithoutName { name, problem });
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Fails if a codec could lose a migrated value, since a refusal in the handoff could not keep the grain on its node.

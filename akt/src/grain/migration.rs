@@ -19,7 +19,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::field_labels::{FieldAddresses, Label, match_labels};
 use crate::wire::differences::SkippedSetField;
 use crate::wire::{
-    AlignedBuffer, CodecError, EncodeError, Marking, NamedError, NamedReader, ReadBack,
+    AlignedBuffer, CodecError, EncodeError, Marking, NamedError, NamedReader, ReadBack, TypeShape,
     UnknownFields, WireType,
 };
 
@@ -34,6 +34,8 @@ pub(super) struct Migration {
     pub(super) fields: Vec<MigratedField>,
     /// The ID of the executable. The start sets it, if the executable can be read.
     pub(super) executable: OnceLock<u64>,
+    /// The positions of the fields whose type another field has too, grouped by type.
+    same_typed: OnceLock<Vec<Vec<usize>>>,
 }
 
 pub(super) struct MigratedField {
@@ -146,6 +148,7 @@ impl Migration {
             addresses,
             fields: Vec::new(),
             executable: OnceLock::new(),
+            same_typed: OnceLock::new(),
         }
     }
 
@@ -161,6 +164,49 @@ impl Migration {
 
     pub(super) fn types(&self) -> impl Iterator<Item = WireType> {
         self.fields.iter().map(|field| field.ty)
+    }
+
+    fn same_typed(&self) -> &[Vec<usize>] {
+        self.same_typed.get_or_init(|| {
+            let mut groups: Vec<(TypeShape, Vec<usize>)> = Vec::new();
+            for (position, shape) in self.types().map(TypeShape::of).enumerate() {
+                match groups.iter_mut().find(|(it, _)| *it == shape) {
+                    Some((_, positions)) => positions.push(position),
+                    None => groups.push((shape, vec![position])),
+                }
+            }
+            let groups = groups.into_iter().map(|(_, positions)| positions);
+            groups.filter(|positions| positions.len() > 1).collect()
+        })
+    }
+
+    /// Returns `false` if [`Self::check_names`] passes for any grain.
+    pub(super) fn needs_names(&self) -> bool {
+        !self.same_typed().is_empty()
+    }
+
+    /// Fails if only the order of their calls tells two values apart, because nothing would notice its change.
+    pub(super) fn check_names(&self, grain: &mut dyn Any) -> Result<(), String> {
+        for positions in self.same_typed() {
+            let addresses = (self.addresses)(grain);
+            let mut seen: Vec<(&[u8], Range<usize>)> = Vec::new();
+            for field in positions.iter().filter_map(|it| self.fields.get(*it)) {
+                let memory = (field.locate)(grain);
+                let name = addresses.label(&memory).name;
+                if seen.iter().any(|it| it.0 == name && it.1 != memory) {
+                    return Err(format!(
+                        "it migrates two values of the type `{}` that are not named fields of the grain, \
+                         so a later release could exchange them; make each a named field, or migrate \
+                         a value that contains both",
+                        field.ty.rust_name
+                    ));
+                }
+                if !memory.is_empty() {
+                    seen.push((name, memory));
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Saves all that it can, and calls `report` for the rest: a value that its codec changes or refuses, or an

@@ -521,6 +521,92 @@ async fn renamed_field_keeps_its_value() {
     node.shutdown().await;
 }
 
+#[grain(key = u64, name = "Parts")]
+#[derive(Default)]
+struct Parts {
+    counts: (u64, u64, String),
+    other: (u64, u8),
+    boxed: Box<(u64, u64)>,
+}
+
+#[handlers]
+impl Parts {
+    #[handler]
+    pub fn count(&self) -> u64 {
+        self.counts.0
+    }
+}
+
+#[tokio::test]
+async fn values_that_only_their_order_tells_apart_are_refused() {
+    type Select = fn(GrainKind<Parts>) -> GrainKind<Parts>;
+    let cases: [(&str, Select, bool); 5] = [
+        (
+            "parts of one field",
+            |kind| {
+                kind.migrate(|it| &mut it.counts.0)
+                    .migrate(|it| &mut it.counts.1)
+            },
+            true,
+        ),
+        (
+            "behind a pointer",
+            |kind| {
+                kind.migrate(|it| &mut it.boxed.0)
+                    .migrate(|it| &mut it.boxed.1)
+            },
+            true,
+        ),
+        (
+            "of different types",
+            |kind| {
+                kind.migrate(|it| &mut it.counts.0)
+                    .migrate(|it| &mut it.counts.2)
+            },
+            false,
+        ),
+        (
+            "parts of different fields",
+            |kind| {
+                kind.migrate(|it| &mut it.counts.0)
+                    .migrate(|it| &mut it.other.0)
+            },
+            false,
+        ),
+        (
+            "the whole field",
+            |kind| kind.migrate(|it| &mut it.counts),
+            false,
+        ),
+    ];
+    let fix = "make each a named field";
+    for (case, select, is_refused) in cases {
+        let node = member("default", &[]).grain_kind(select(GrainKind::default()));
+        match node.start().await {
+            Ok(node) if !is_refused => drop(node.shutdown().await),
+            Err(NodeError::Grains(error @ GrainsError::MigratedWithoutName { .. }))
+                if is_refused =>
+            {
+                assert!(error.to_string().contains(fix), "{error}");
+            }
+            other => panic!("{case}: {other:?}"),
+        }
+
+        let kind = select(GrainKind::new(|_| Parts::default()));
+        let node = member("factory", &[])
+            .grain_kind(kind)
+            .start()
+            .await
+            .unwrap();
+        match node.grain::<Parts>(1).count().await {
+            Ok(0) if !is_refused => {}
+            Err(error) if is_refused => assert!(error.to_string().contains(fix), "{error}"),
+            other => panic!("{case}: {other:?}"),
+        }
+        node.shutdown().await;
+    }
+}
+
 #[tokio::test]
 async fn carried_value_reaches_its_field_in_a_later_release() {
     let host = |name: &str, fields: &[&str]| member(name, &[]).grain_kind(ranges(fields));

@@ -306,13 +306,17 @@ impl Host {
         }
         let created = catch(|| {
             let mut grain = (kind.factory)(entry.key.value());
+            if let Some(migration) = &kind.migration {
+                migration.check_names(&mut *grain)?;
+            }
             entry.set_carried(self.restore_fields(kind, entry, &mut *grain));
-            grain
+            Ok(grain)
         });
-        created.map_err(|payload| {
+        let created = created.unwrap_or_else(|payload| {
             let failure: Failure = Failure::from_panic(payload);
-            SendFault::GrainNotStarted(failure.to_string().into())
-        })
+            Err(failure.to_string())
+        });
+        created.map_err(|why| SendFault::GrainNotStarted(why.into()))
     }
 
     /// Sets the migrated fields that have arrived. Returns what the activation must carry to its next handoff.
