@@ -267,6 +267,11 @@ impl GrainsBuilder {
         });
         if let Some(home) = kind.home.take() {
             self.homes.insert(id, home);
+            if kind.vtable.is_durable && kind.home_id.is_none() {
+                let reason = "its `home` function captures data, whose change akt could not notice; \
+                    pass that data to `home_with`";
+                self.invalid = Some(GrainsError::InvalidKind { name, reason });
+            }
             if self.cluster.remote().and_then(Remote::boundary).is_none() {
                 let reason = "`home` requires `NodeBuilder::datacenter`";
                 self.invalid = Some(GrainsError::InvalidKind { name, reason });

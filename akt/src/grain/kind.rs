@@ -89,6 +89,12 @@ pub(crate) struct Registration {
     pub(super) home: Option<Home>,
     /// Identifies the `home` function and its settings within this executable. It is `None` if the function captures data.
     pub(super) home_id: Option<u64>,
+    /// The hash of the `home` function's settings, which other executables can compare with theirs.
+    #[cfg_attr(
+        not(feature = "persistence"),
+        allow(dead_code, reason = "only durable kinds compare it")
+    )]
+    pub(super) home_settings: Option<u64>,
     pub(super) max_active: Option<usize>,
     /// `None` leaves it to whether a grain has something to lose.
     pub(super) is_evictable: Option<bool>,
@@ -283,6 +289,7 @@ impl<G: Grain> GrainKind<G> {
             subscribing: Subscribing::InStartHook,
             home: None,
             home_id: None,
+            home_settings: None,
             max_active: None,
             is_evictable: None,
             #[cfg(feature = "persistence")]
@@ -464,10 +471,9 @@ impl<G: Grain> GrainKind<G> {
     /// To detect conflicting functions, a node sends hashes of the kind's last 1,024 activated keys to
     /// trusted datacenters every five refresh intervals. That check only logs warnings.
     ///
-    /// A start applies the function to all stored keys, and fails if a grain's home has become a datacenter that
-    /// does not use this store. If the function captures nothing, only the first start of an executable reads them all.
-    /// If it reads a static or the environment, a change therefore fails only the calls to such grains. Pass such settings
-    /// to [`home_with`](Self::home_with), so that it fails the start.
+    /// The first start of an executable applies the function to all stored keys, and fails if a grain's home has become
+    /// a datacenter that does not use this store. The function of a durable kind must not capture data. To give it
+    /// data, or to change it, use [`home_with`](Self::home_with).
     #[cfg(feature = "datacenter")]
     pub fn home<S: Into<String>>(
         self,
@@ -478,8 +484,10 @@ impl<G: Grain> GrainKind<G> {
 
     /// Like [`home`](Self::home), for a function that depends on `settings`, such as a table of tenants.
     ///
-    /// akt cannot compare the data that a closure captures, so with such a closure, every start reads all stored keys.
-    /// With this method, a start reads them only if the executable or the hash of `settings` has changed.
+    /// akt cannot compare functions, so datacenters compare the hashes of their `settings`. While those differ, a durable
+    /// grain without a state starts only if the other datacenters confirm that it is not theirs, for which they get its key.
+    /// So pass the same settings everywhere, and change them along with the function's code, for example by raising a
+    /// version number in them. The settings of [`home`](Self::home) are `()`.
     #[cfg(feature = "datacenter")]
     pub fn home_with<C, S, F>(mut self, settings: C, home: F) -> Self
     where
@@ -490,7 +498,9 @@ impl<G: Grain> GrainKind<G> {
         use std::hash::{Hash, Hasher};
 
         let mut id = xxhash_rust::xxh3::Xxh3::new();
-        (std::any::TypeId::of::<F>(), &settings).hash(&mut id);
+        settings.hash(&mut id);
+        self.erased.home_settings = Some(id.finish());
+        std::any::TypeId::of::<F>().hash(&mut id);
         self.erased.home_id = (size_of::<F>() == 0).then(|| id.finish());
         self.erased.home = Some(Box::new(move |key| {
             let key = KeyBytes::decode::<G::Key>(key).ok()?;

@@ -67,7 +67,7 @@ async fn host_without_a_home_function_is_logged() {
 
 #[grain(key = u64, name = "Wallet", durable)]
 #[derive(Default)]
-struct Wallet {
+pub(super) struct Wallet {
     balance: u64,
 }
 
@@ -84,7 +84,7 @@ async fn changed_home_is_refused_unless_it_shares_the_store() {
     let warnings = Warnings::capture();
     let store = MemoryStore::new();
     let node = |local: &'static str, homes: [&'static str; 3]| {
-        let kind = GrainKind::<Wallet>::default().home(move |key| homes[*key as usize]);
+        let kind = GrainKind::<Wallet>::default().home_with(homes, |it, key| it[*key as usize]);
         let node = bare(config(local, &plane()).trust(["eu", "us"]));
         node.store(store.clone()).grain_kind(kind)
     };
@@ -134,7 +134,7 @@ impl Hooks for SlowListing {
     }
 }
 
-struct LargeStore(MemoryStore);
+pub(super) struct LargeStore(pub(super) MemoryStore);
 
 impl LargeStore {
     async fn new() -> Self {
@@ -168,7 +168,7 @@ impl LargeStore {
     }
 
     /// Copies the first wallet, without a node.
-    async fn add_wallets(&self, keys: impl IntoIterator<Item = u64>) {
+    pub(super) async fn add_wallets(&self, keys: impl IntoIterator<Item = u64>) {
         let wallet = |key: u64| {
             let key = KeyBytes::of(&key).unwrap();
             EntityId::new("Wallet", key.as_slice().to_vec())
@@ -178,12 +178,12 @@ impl LargeStore {
             .await;
     }
 
-    async fn state(&self, entity: &EntityId) -> Bytes {
+    pub(super) async fn state(&self, entity: &EntityId) -> Bytes {
         let row = self.0.read(entity).await.unwrap().unwrap();
         row.snapshot.state.unwrap()
     }
 
-    async fn overwrite(&self, entities: Vec<EntityId>, state: Bytes) {
+    pub(super) async fn overwrite(&self, entities: Vec<EntityId>, state: Bytes) {
         let rows = self.0.activate(entities.clone(), LogSync::Awaited).await;
         let mut writes = Vec::new();
         for (entity, row) in entities.into_iter().zip(rows.unwrap()) {
@@ -204,8 +204,16 @@ fn with_settings(first_in_asia: u64) -> GrainKind<Wallet> {
     GrainKind::<Wallet>::default().home_with(first_in_asia, |first, key| split_at(*first, *key))
 }
 
-fn capturing(first_in_asia: u64) -> GrainKind<Wallet> {
-    GrainKind::<Wallet>::default().home(move |key| split_at(first_in_asia, *key))
+#[tokio::test(start_paused = true)]
+async fn function_of_a_durable_kind_cannot_capture_data() {
+    let first = STORED;
+    let node = || bare(config("eu", &plane())).store(MemoryStore::new());
+    let durable = GrainKind::<Wallet>::default().home(move |key| split_at(first, *key));
+    let error = node().grain_kind(durable).start().await.unwrap_err();
+    assert!(error.to_string().contains("to `home_with`"), "{error}");
+
+    let in_memory = GrainKind::<Account>::default().home(move |key| split_at(first, *key));
+    start(node().grain_kind(in_memory)).await.shutdown().await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -233,7 +241,7 @@ async fn changed_home_is_refused_however_long_the_keys_take_to_read() {
     assert!(store.starts(with_settings(STORED)).await);
 }
 
-fn with_wallets(
+pub(super) fn with_wallets(
     local: &'static str,
     plane: &InMemory,
     store: &MemoryStore,
@@ -384,12 +392,6 @@ async fn only_the_function_that_has_started_last_skips_the_keys() {
             false,
         ),
         ("another function", vec![plain()], other, false),
-        (
-            "captured data",
-            vec![capturing(STORED)],
-            capturing(STORED),
-            false,
-        ),
         ("a rollback", vec![plain(), settings()], plain(), false),
         (
             "a release without homes",
@@ -414,7 +416,7 @@ async fn accepted_kind_starts_before_its_keys_are_read() {
     // At three seconds for each page, these take a minute to read.
     store.add_wallets(STORED..10 * STORED).await;
     let began = tokio::time::Instant::now();
-    let node = store.node(capturing(u64::MAX)).accept_schema("Wallet");
+    let node = store.node(with_settings(u64::MAX)).accept_schema("Wallet");
     let node = start(node).await;
     assert!(began.elapsed() < Duration::from_secs(45));
     node.shutdown().await;

@@ -2,6 +2,7 @@
 
 mod control_plane;
 mod fixtures;
+mod home_settings;
 mod homes;
 mod messaging;
 mod placement;

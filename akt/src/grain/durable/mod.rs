@@ -36,6 +36,7 @@ use tokio::sync::watch;
 pub(super) use self::agreement::{check_before_start, describe_store};
 use self::announce::Announcer;
 pub use self::calls::ReminderSetup;
+use self::rehomed::agreement::{Agreement, Agreements};
 use self::scanner::NextScan;
 pub use self::stored::StoredGrains;
 pub(super) use self::stored::Types;
@@ -78,6 +79,7 @@ struct DurableService {
     /// The grains to wake. One commit often has many records for the same grain.
     waking: Mutex<BTreeSet<EntityId>>,
     transactions: Arc<Transactions>,
+    homes: Agreements,
 }
 
 impl DurableService {
@@ -101,6 +103,7 @@ impl DurableService {
             is_clock_checked: watch::Sender::new(false),
             waking: Mutex::default(),
             transactions: Transactions::start(service),
+            homes: Agreements::new(service),
         }
     }
 }
@@ -150,10 +153,7 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
     tasks.push(spawn_on(system.runtime(), schemas));
     let renames = renamed::check(Arc::clone(service));
     tasks.push(spawn_on(system.runtime(), renames));
-    if let Some(links) = &service.coordinator().hosting.links {
-        let homes = rehomed::check(Arc::clone(service), Arc::clone(links));
-        tasks.push(spawn_on(system.runtime(), homes));
-    }
+    tasks.extend(check_homes(service, &durable));
     system.insert_extension(Arc::clone(&durable));
     Journal::of(system).start_expiry(system);
     tasks.extend([
@@ -169,6 +169,15 @@ pub(super) fn start(service: &Arc<Service>) -> Vec<JoinHandle<()>> {
         spawn_on(system.runtime(), scanner::run(Arc::clone(service), durable)),
     ]);
     tasks
+}
+
+/// Returns `None` unless the node is in a datacenter.
+fn check_homes(service: &Arc<Service>, durable: &Arc<DurableService>) -> Option<JoinHandle<()>> {
+    let coordinator = service.coordinator();
+    let links = coordinator.hosting.links.clone()?;
+    rehomed::agreement::serve(coordinator.cluster.remote()?, durable);
+    let check = rehomed::check(Arc::clone(service), Arc::clone(durable), links);
+    Some(spawn_on(coordinator.cluster.system().runtime(), check))
 }
 
 fn log_dropped_fields(service: &Arc<Service>) {
@@ -268,6 +277,20 @@ impl DurableGrains for DurableService {
                 .map_err(unavailable)?;
             verdict.clone().transpose().map(drop)
         })
+    }
+
+    fn confirm_new<'a>(
+        &self,
+        entity: &'a EntityId,
+    ) -> Option<BoxFuture<'a, Result<(), StoreError>>> {
+        if self.homes.is_agreed(&entity.kind) {
+            return None;
+        }
+        let agreement = Agreement::of(self, KindId::of(&entity.kind));
+        Some(Box::pin(async move {
+            let agreement = agreement.ok_or_else(|| unavailable("the node has stopped"))?;
+            agreement.confirm_new(&entity.key).await
+        }))
     }
 
     fn scheduled(self: Arc<Self>, entity: &EntityId, due: u64) {

@@ -132,6 +132,12 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Waits until this node is known to use the same store as the other hosts of its kinds.
     fn verified(&self) -> BoxFuture<'_, Result<(), StoreError>>;
 
+    /// Returns the check that a grain without a state must pass, if another datacenter could have that state.
+    fn confirm_new<'a>(
+        &self,
+        entity: &'a EntityId,
+    ) -> Option<BoxFuture<'a, Result<(), StoreError>>>;
+
     /// Called after a record that is due at `due` was committed for `entity`.
     fn scheduled(self: Arc<Self>, entity: &EntityId, due: u64);
 

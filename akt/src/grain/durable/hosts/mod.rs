@@ -20,6 +20,7 @@ mod promises;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -187,6 +188,43 @@ pub(super) fn others_with_home(system: &ActorSystem, kind: KindId) -> Option<Oth
             .cloned()
             .unwrap_or_default(),
     )
+}
+
+/// Returns the ID of this node's `home` function for `kind`, if it has one.
+pub(super) fn home_function(system: &ActorSystem, kind: KindId) -> Option<u64> {
+    function_of(&system.extension::<HomeFunctions>()?.0, kind)
+}
+
+fn function_of(functions: &[(KindId, u64)], kind: KindId) -> Option<u64> {
+    let found = functions.iter().find(|(it, _)| *it == kind);
+    found.map(|(_, function)| *function)
+}
+
+/// Returns the hosts of `kind` in the datacenter `local` that lack this node's `home` function, by the ID of their own.
+/// One that has crashed is still listed.
+pub(super) async fn with_other_home_function(
+    system: &ActorSystem,
+    local: &str,
+    kind: KindId,
+) -> Result<BTreeMap<Option<u64>, Vec<SocketAddr>>, StoreError> {
+    let journal = Journal::of(system);
+    let store = &*journal.connect().await?.unencrypted;
+    let records = bounded(list::read(store)).await?;
+
+    let own = home_function(system, kind);
+    let mut hosts = BTreeMap::<_, Vec<_>>::new();
+    for record in records {
+        let host = HostRecord::decode(&record.data);
+        let function = function_of(&host.home_functions, kind);
+        if host.datacenter.as_deref() == Some(local)
+            && host.kinds.contains(&kind)
+            && function != own
+            && let Some(node) = host.node_id()
+        {
+            hosts.entry(function).or_default().push(node.addr);
+        }
+    }
+    Ok(hosts)
 }
 
 /// Returns the distinct schemas with which other processes host `kind`. One that has crashed is still listed.

@@ -8,7 +8,10 @@
 //!
 //! A start that accepts the kind reads only one page, and its node accepts the grains of the others. Any other
 //! [running] node checks its calls for the grains that its start could not see.
+//!
+//! Those checks see only this datacenter's store. A grain's new home needs the [agreement] of the old one.
 
+pub(super) mod agreement;
 mod running;
 
 use std::collections::BTreeMap;
@@ -29,7 +32,7 @@ use crate::persistence::data::schema::programs::{Category, CheckedHomes, Program
 use crate::persistence::data::{Page, StoredKind};
 use crate::persistence::identity;
 use crate::persistence::journal::startup;
-use crate::persistence::store::{ListedEntity, retry_at_start};
+use crate::persistence::store::{ListedEntity, bounded, retry_at_start};
 use crate::remote::Remote;
 use crate::wire::KindId;
 
@@ -42,7 +45,7 @@ type ForeignHome<'a> = dyn Fn(&[u8]) -> Option<String> + Sync + 'a;
 /// Why the keys of a kind are read.
 #[derive(Clone, Copy)]
 enum Occasion {
-    /// A start, with the ID of its function if that covers the function's data.
+    /// A start, with the ID of its function if the executable can be read.
     Start { function: Option<u64> },
     /// A call of `check_schema`, which reads all keys and records nothing.
     Inspection,
@@ -184,6 +187,12 @@ fn refusal(kind: &str, home: &str) -> StoreError {
          empty; restore the `home` function"
     );
     identity::refusal(kind, problem, "if that datacenter has their data")
+}
+
+async fn stored_row(kind: &StoredKind, key: &[u8]) -> Result<Option<ListedEntity>, StoreError> {
+    let store = kind.store().await?;
+    let mut rows = bounded(store.list(kind.types.name(), key, 1)).await?;
+    Ok(rows.pop().filter(|row| row.key == key))
 }
 
 async fn moved_in_page(

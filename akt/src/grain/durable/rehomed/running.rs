@@ -3,7 +3,8 @@
 //! A start cannot see the keys that other hosts store later, and it skips the keys if only a static or the environment
 //! has changed its function. So a running node [holds](HeldCalls) each call to a foreign home, and looks for the grain in
 //! its own store. That check is turned off by a scan of all keys that finds no stranded grain. It is turned on again
-//! when a host leaves, or when one with another function is listed.
+//! when a host leaves, or when one with another function is listed. That scan also
+//! [settles](super::agreement) the datacenter.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
@@ -12,20 +13,21 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::join3;
+use futures_util::future::join4;
 
-use super::{moved_grains, moved_in_page, refusal};
+use super::agreement::Agreement;
+use super::{moved_grains, moved_in_page, refusal, stored_row};
 use crate::actor::{SendFault, StoreError};
 use crate::base::join::join_all;
 use crate::base::limits::{STORE_RETRY, STORE_TIMEOUT};
 use crate::base::time;
 use crate::grain::client::{HeldCalls, Links};
 use crate::grain::directory::host::Host;
-use crate::grain::durable::hosts;
+use crate::grain::durable::{DurableService, hosts};
 use crate::grain::service::Service;
 use crate::persistence::data::StoredKind;
 use crate::persistence::identity;
-use crate::persistence::store::{ListedEntity, bounded, unavailable};
+use crate::persistence::store::unavailable;
 
 /// How long the hosts must stay before a scan begins. Hosts with the same function ID can differ in their
 /// environment, and a rolling deploy replaces the next one within this time.
@@ -48,17 +50,23 @@ const PAGE_INTERVAL: Duration = Duration::from_millis(10);
 const CONCURRENT_READS: usize = 64;
 
 /// Checks each kind that has a home, for as long as the node runs.
-pub(in crate::grain::durable) async fn check(service: Arc<Service>, links: Arc<Links>) {
+pub(in crate::grain::durable) async fn check(
+    service: Arc<Service>,
+    durable: Arc<DurableService>,
+    links: Arc<Links>,
+) {
     let mut checks = Vec::new();
     for host in service.hosts.values() {
         if let Some(held) = links.held_calls(host.kind_id())
             && let Some(types) = host.stored_types()
+            && let Some(agreement) = Agreement::of(&durable, host.kind_id())
         {
             let check = KindCheck {
                 kind: StoredKind::new(host.router.system(), types),
                 host: Arc::clone(host),
                 links: Arc::clone(&links),
                 held: Arc::clone(held),
+                agreement,
                 has_stranded: AtomicBool::new(false),
                 is_store_down: AtomicBool::new(false),
             };
@@ -73,6 +81,7 @@ struct KindCheck {
     host: Arc<Host>,
     links: Arc<Links>,
     held: Arc<HeldCalls>,
+    agreement: Agreement,
     /// A stranded grain was found since the last scan that found none.
     has_stranded: AtomicBool,
     is_store_down: AtomicBool,
@@ -86,7 +95,8 @@ impl Drop for KindCheck {
 
 impl KindCheck {
     async fn run(self) {
-        join3(
+        join4(
+            self.agreement.run(),
             self.release_calls(),
             self.scan_as_needed(),
             self.detect_recovery(),
@@ -167,7 +177,7 @@ impl KindCheck {
     async fn look_up(&self, keys: &[Vec<u8>]) -> Result<Vec<(Vec<u8>, StoreError)>, StoreError> {
         let mut reads = Vec::new();
         for key in keys {
-            reads.push(self.row(key));
+            reads.push(stored_row(&self.kind, key));
         }
         let mut rows = Vec::new();
         for row in join_all(reads).await {
@@ -183,12 +193,6 @@ impl KindCheck {
         Ok(errors)
     }
 
-    async fn row(&self, key: &[u8]) -> Result<Option<ListedEntity>, StoreError> {
-        let store = self.kind.store().await?;
-        let mut rows = bounded(store.list(self.kind.types.name(), key, 1)).await?;
-        Ok(rows.pop().filter(|row| row.key == key))
-    }
-
     /// Notes a grain that is stranded by its move to `home`, and returns the error for its calls.
     fn report(&self, home: &str) -> StoreError {
         let kind = self.kind.types.name();
@@ -202,7 +206,9 @@ impl KindCheck {
     async fn detect_recovery(&self) {
         loop {
             time::sleep(POLL_INTERVAL).await;
-            if self.is_store_down.load(Ordering::Relaxed) && self.row(&[]).await.is_ok() {
+            if self.is_store_down.load(Ordering::Relaxed)
+                && stored_row(&self.kind, &[]).await.is_ok()
+            {
                 self.is_store_down.store(false, Ordering::Relaxed);
             }
         }
@@ -250,6 +256,10 @@ impl KindCheck {
         }
         self.has_stranded.store(false, Ordering::Relaxed);
         self.held.set_check(false);
+        while let Err(error) = self.agreement.settle().await {
+            tracing::debug!(%error, "failed to record that no grain is stranded");
+            time::sleep(POLL_INTERVAL).await;
+        }
         pending::<()>().await;
     }
 

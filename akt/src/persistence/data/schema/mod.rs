@@ -12,6 +12,7 @@
 mod added;
 mod calls;
 mod entries;
+pub(crate) mod home_settings;
 mod migration;
 pub(crate) mod moved;
 mod orphans;

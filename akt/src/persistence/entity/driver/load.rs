@@ -3,6 +3,7 @@
 use std::future::poll_fn;
 use std::pin::pin;
 
+use futures_core::future::BoxFuture;
 use tokio::sync::SemaphorePermit;
 
 use super::outage::{Waiting, must_retry};
@@ -179,6 +180,19 @@ pub(crate) async fn recover(
     Ok(())
 }
 
+/// Returns the check that a grain must pass before it starts empty, if it needs one.
+fn confirmation_of_new<'a>(
+    entity: &'a Entity,
+    stored: &Activation,
+) -> Option<BoxFuture<'a, Result<(), StoreError>>> {
+    let has_state = stored.snapshot.state.is_some() || stored.snapshot.event < stored.last_event;
+    // A grain that brings memory from another member has passed the check there.
+    if has_state || entity.actor.base().owner()?.has_moved_state() {
+        return None;
+    }
+    entity.journal.grains.get()?.confirm_new(&entity.id)
+}
+
 /// Repeats a load that has failed with `error`, until the store answers.
 async fn load_after_outage<'a>(
     entity: &'a Entity,
@@ -206,8 +220,13 @@ async fn admit_and_load<'a>(
     if entity.actor.base().owner().is_none() {
         key_sweep::start(&entity.system, &entity.id.kind, entity.options);
     }
-    let permit = wait_for_load_permit(entity).await?;
+    let mut permit = wait_for_load_permit(entity).await?;
     let loaded = load(entity, connection, fields, admitted_with).await?;
+    if let Some(confirmation) = confirmation_of_new(entity, &loaded.stored) {
+        // Waiting for another datacenter must not keep the stored grains from loading.
+        drop(permit.split(permit.num_permits()));
+        confirmation.await?;
+    }
     Ok((connection, permit, loaded))
 }
 

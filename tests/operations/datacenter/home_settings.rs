@@ -1,0 +1,238 @@
+//! While the datacenters' settings of a `home` function differ, no grain starts empty in its new home.
+
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use akt::Node;
+use akt::datacenter::InMemory;
+use akt::grain::GrainKind;
+use akt::node::NodeBuilder;
+use akt::persistence::store::EntityId;
+use akt::persistence::{Fault, MemoryStore, StoreErrorKind};
+use akt::prelude::*;
+
+use crate::datacenter::fixtures::*;
+use crate::datacenter::homes::{LargeStore, Wallet, with_wallets};
+
+/// The settings are the first key whose home is `us`. So the change moves the keys in `MOVED` there.
+const OLD: u64 = 10;
+const NEW: u64 = 5;
+const MOVED: std::ops::Range<u64> = NEW..OLD;
+
+const CLAIMED: (StoreErrorKind, &str) = (StoreErrorKind::Unavailable, "a host in `eu` has another");
+const STORED: (StoreErrorKind, &str) = (StoreErrorKind::Config, "its data is in `eu`");
+const UNCONFIRMED: (StoreErrorKind, &str) = (StoreErrorKind::Unavailable, "`eu` cannot confirm");
+
+/// The keys that a function in `eu` was applied to, in any test.
+static SEEN_IN_EU: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
+
+/// Returns a key that no test has used, and whose home is `us` under both settings.
+fn unused_key() -> u64 {
+    static NEXT: AtomicU64 = AtomicU64::new(OLD);
+    NEXT.fetch_add(1, Ordering::Relaxed)
+}
+
+fn split(first_in_us: &u64, key: &u64) -> &'static str {
+    if key < first_in_us { "eu" } else { "us" }
+}
+
+struct World {
+    plane: InMemory,
+    eu: LargeStore,
+    us: LargeStore,
+}
+
+impl World {
+    fn new() -> Self {
+        Self {
+            plane: plane(),
+            eu: LargeStore(MemoryStore::new()),
+            us: LargeStore(MemoryStore::new()),
+        }
+    }
+
+    fn eu(&self, settings: u64) -> NodeBuilder {
+        let kind = GrainKind::<Wallet>::default().home_with(settings, |settings, key| {
+            SEEN_IN_EU.lock().unwrap().insert(*key);
+            split(settings, key)
+        });
+        with_wallets("eu", &self.plane, &self.eu.0, kind)
+    }
+
+    fn us(&self, settings: u64) -> NodeBuilder {
+        let kind = GrainKind::<Wallet>::default().home_with(settings, split);
+        with_wallets("us", &self.plane, &self.us.0, kind)
+    }
+
+    /// Starts both datacenters with the old settings, and lets them compare those.
+    async fn start(&self) -> (Node, Node) {
+        let (eu, us) = pair(self.eu(OLD), self.us(OLD)).await;
+        add(&eu, 0).await;
+        assert!(!asks_eu_for_new_grain(&us).await);
+        (eu, us)
+    }
+}
+
+async fn add(node: &Node, key: u64) {
+    within(node.grain::<Wallet>(key).add()).await.unwrap();
+}
+
+async fn asks_eu_for_new_grain(us: &Node) -> bool {
+    let key = unused_key();
+    add(us, key).await;
+    SEEN_IN_EU.lock().unwrap().contains(&key)
+}
+
+async fn is_refused(node: &Node, key: u64, (kind, text): (StoreErrorKind, &str)) -> bool {
+    match within(node.grain::<Wallet>(key).add()).await {
+        Err(AskError::Store(error)) => error.kind() == kind && error.to_string().contains(text),
+        other => panic!("the call to {key} was not refused: {other:?}"),
+    }
+}
+
+async fn replace(old: Node, new: NodeBuilder) -> Node {
+    let new = join(new, &old).await;
+    old.shutdown().await;
+    new
+}
+
+#[tokio::test]
+async fn new_home_that_is_deployed_first_starts_no_grain_of_the_old_one() {
+    let world = World::new();
+    let (eu, us) = world.start().await;
+    add(&eu, 5).await;
+    let us = replace(us, world.us(NEW)).await;
+    reaches(&us, "eu", 1).await;
+    add(&eu, 6).await;
+
+    let caller = join(bare(config("us", &world.plane).trust(["eu", "us"])), &us).await;
+    for key in MOVED {
+        assert!(is_refused(&us, key, CLAIMED).await);
+        assert!(is_refused(&caller, key, CLAIMED).await);
+    }
+    let unmoved = unused_key();
+    add(&us, unmoved).await;
+
+    // A restart remembers that `eu` has not agreed.
+    eu.shutdown().await;
+    caller.shutdown().await;
+    us.shutdown().await;
+    let us = start(world.us(NEW)).await;
+    assert!(is_refused(&us, 5, UNCONFIRMED).await);
+    add(&us, unmoved).await;
+
+    let us = replace(us, world.us(NEW).accept_schema("Wallet")).await;
+    add(&us, 5).await;
+}
+
+#[tokio::test]
+async fn grain_that_is_stored_during_the_deploy_does_not_start_in_its_new_home() {
+    let world = World::new();
+    let (old, us) = world.start().await;
+    let us = replace(us, world.us(NEW)).await;
+    let new = join(world.eu(NEW), &old).await;
+    reaches(&us, "eu", 2).await;
+    // Either host may be the one that is asked.
+    for key in MOVED {
+        assert!(is_refused(&us, key, CLAIMED).await);
+    }
+
+    world.eu.add_wallets([5]).await;
+    old.shutdown().await;
+    reaches(&us, "eu", 1).await;
+    let caller = join(bare(config("eu", &world.plane).trust(["eu", "us"])), &new).await;
+    reaches(&caller, "us", 1).await;
+    assert!(is_refused(&us, 5, STORED).await);
+    let result = within(caller.grain::<Wallet>(5).add()).await;
+    assert!(matches!(result, Err(AskError::Store(_))), "{result:?}");
+    add(&us, 6).await;
+
+    for fault in [Fault::Down, Fault::Unreachable] {
+        world.eu.0.inject(fault);
+        assert!(is_refused(&us, 5, UNCONFIRMED).await);
+        add(&us, 6).await;
+    }
+    world.eu.0.heal();
+}
+
+#[tokio::test]
+async fn new_datacenter_starts_no_grain_of_one_whose_store_is_down() {
+    let world = World::new();
+    let eu = start(world.eu(OLD)).await;
+    add(&eu, 5).await;
+    world.eu.0.inject(Fault::Down);
+    let us = start(world.us(NEW)).await;
+    reaches(&us, "eu", 1).await;
+    assert!(is_refused(&us, 5, CLAIMED).await);
+    world.eu.0.heal();
+}
+
+#[tokio::test]
+async fn lookups_end_after_the_deploy_and_begin_again_with_its_rollback() {
+    let world = World::new();
+    let (eu, us) = world.start().await;
+    let us = replace(us, world.us(NEW)).await;
+    reaches(&us, "eu", 1).await;
+    assert!(asks_eu_for_new_grain(&us).await);
+
+    let eu = replace(eu, world.eu(NEW)).await;
+    reaches(&us, "eu", 1).await;
+    eventually("the agreement", async || !asks_eu_for_new_grain(&us).await).await;
+    eu.shutdown().await;
+    add(&us, 5).await;
+
+    let eu = start(world.eu(OLD)).await;
+    reaches(&eu, "us", 1).await;
+    let claimed = (StoreErrorKind::Unavailable, "a host in `us` has another");
+    assert!(is_refused(&eu, 5, claimed).await);
+}
+
+#[tokio::test]
+async fn deploy_with_the_same_settings_needs_no_other_datacenter() {
+    let world = World::new();
+    let (eu, us) = world.start().await;
+    let rebuilt = GrainKind::<Wallet>::default()
+        .home_with(OLD, |first, key| if key < first { "eu" } else { "us" });
+    let us = replace(us, with_wallets("us", &world.plane, &world.us.0, rebuilt)).await;
+    reaches(&us, "eu", 1).await;
+    assert!(!asks_eu_for_new_grain(&us).await);
+
+    eu.shutdown().await;
+    let us = replace(us, world.us(OLD)).await;
+    add(&us, unused_key()).await;
+}
+
+#[tokio::test]
+async fn datacenter_that_has_never_hosted_the_kind_is_not_needed() {
+    let world = World::new();
+    let eu = bare(config("eu", &world.plane).trust(["eu", "us"]));
+    let (eu, us) = pair(eu, world.us(OLD)).await;
+    add(&us, unused_key()).await;
+    let us = replace(us, world.us(NEW)).await;
+    add(&us, 5).await;
+    eu.shutdown().await;
+    add(&us, 6).await;
+}
+
+/// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.
+#[tokio::test]
+async fn golden_file_with_an_agreement_loads() {
+    let record = EntityId::new("akt.schema", "akt.home us Wallet");
+    let path = "compat/home-settings-1.bin";
+    let may_write = std::env::var("AKT_GOLDEN").is_ok_and(|value| value == "write");
+    if may_write && !std::fs::exists(path).unwrap() {
+        let world = World::new();
+        let _nodes = world.start().await;
+        std::fs::write(path, world.us.state(&record).await).unwrap();
+    }
+
+    let world = World::new();
+    let golden = std::fs::read(path).unwrap();
+    world.us.overwrite(vec![record], golden.into()).await;
+    let us = start(world.us(OLD)).await;
+    add(&us, unused_key()).await;
+    // Without the record, `eu` would be unknown.
+    let us = replace(us, world.us(NEW)).await;
+    assert!(is_refused(&us, 5, UNCONFIRMED).await);
+}
