@@ -1,13 +1,13 @@
 //! A start that would orphan, misread or repeat stored data is refused and names the fix. Any other start passes.
 //!
-//! This runs every thing × change × store. Homes and migrated fields need a network, so they have tests of their
-//! own, in `operations/datacenter/homes.rs` and `distributed/cluster/migrated_types.rs`.
+//! This runs every thing × change × store.
 
 mod records;
 mod things;
 
 use std::time::SystemTime;
 
+use akt::datacenter::{DatacenterConfig, InMemory};
 use akt::node::NodeBuilder;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::EntityId;
@@ -21,7 +21,7 @@ use crate::durable::stored_schema::overwrite;
 /// The keys of the records that akt 0.1 did not write.
 const PROGRAM_RECORDS: [&str; 3] = ["akt.kinds", "akt.projections", "akt.actor bank.Till"];
 
-/// Each step starts a node and stops it.
+/// Each step starts a node and stops it. In a cluster, the node of the last deploy runs until the next one has started.
 #[derive(Debug, Clone, Copy)]
 enum Step {
     Starts(&'static [Form]),
@@ -49,11 +49,16 @@ struct Deploys {
     steps: &'static [Step],
 }
 
-/// A key and a field belong to a kind, so a program cannot have two of them side by side.
+/// A key, a field and a home belong to a kind, so a program cannot have two of them side by side.
 fn has_own_name(thing: Thing) -> bool {
     !matches!(
         thing,
-        Thing::Key | Thing::Field | Thing::RequiredField | Thing::ActorField
+        Thing::Key
+            | Thing::Field
+            | Thing::RequiredField
+            | Thing::ActorField
+            | Thing::MigratedField
+            | Thing::Home
     )
 }
 
@@ -181,6 +186,8 @@ struct World {
     log: Log,
     /// Each node starts an hour after the last, so that postponed tasks are due.
     hours: u64,
+    /// The node of the last deploy, if the thing needs a cluster.
+    running: Option<Node>,
 }
 
 impl World {
@@ -191,6 +198,7 @@ impl World {
             keys: (backend == Backend::Encrypted).then(MemoryKeyStore::new),
             log: Log::default(),
             hours: 0,
+            running: None,
         }
     }
 
@@ -199,12 +207,32 @@ impl World {
         self.log.add("deploy");
         let now = SystemTime::UNIX_EPOCH + secs(3600 * self.hours);
         let log = self.log.clone();
-        let node = akt_tests::nodes::alone(name)
+        let node = if self.thing.needs_cluster() {
+            self.member(name)
+        } else {
+            akt_tests::nodes::alone(name).system(|it| it.wall_clock_from(now))
+        };
+        let node = node
             .store(self.store.clone())
-            .system(|it| it.wall_clock_from(now).extension(log));
+            .system(|it| it.extension(log));
         match self.keys.clone() {
             Some(keys) => node.encryption(Encryption::new(MasterKey::new([1; 32]), keys)),
             None => node,
+        }
+    }
+
+    fn member(&self, name: &str) -> NodeBuilder {
+        let running = self.running.as_ref();
+        let seed = running.map(|node| node.cluster().local_node().addr);
+        let plane = InMemory::new(secs(60));
+        akt_tests::nodes::member(name, seed.as_slice())
+            .node_name(format!("{name}-{}", self.hours))
+            .datacenter(DatacenterConfig::new("eu", plane))
+    }
+
+    async fn replace_running(&mut self, node: Option<Node>) {
+        if let Some(previous) = std::mem::replace(&mut self.running, node) {
+            previous.shutdown().await;
         }
     }
 
@@ -213,13 +241,20 @@ impl World {
         self.thing.register(node, forms)
     }
 
-    async fn deploy(&self, node: NodeBuilder, forms: &[Form]) -> Result<(), String> {
+    async fn deploy(&mut self, node: NodeBuilder, forms: &[Form]) -> Result<(), String> {
         let node = start_node(node).await?;
+        // A program without the thing runs beside the one that has it.
+        let keeps_running = self.thing.needs_cluster() && !forms.is_empty();
+        if keeps_running {
+            self.replace_running(Some(node.clone())).await;
+        }
         let mut result = Ok(());
         for form in forms {
             result = result.and(self.thing.exercise(&node, *form).await);
         }
-        node.shutdown().await;
+        if !keeps_running {
+            node.shutdown().await;
+        }
         result
     }
 
@@ -279,8 +314,11 @@ impl World {
     async fn expect_refusal(&mut self) -> Result<(), String> {
         let node = self.release(&[Changed]).accept_schema("bank.Another");
         let mut results = vec![self.deploy(node, &[Changed]).await];
-        // A durable actor is not registered, so only its spawn can be refused.
-        if !matches!(self.thing, Thing::Actor | Thing::ActorField) {
+        // `check_schema` sees neither a durable actor, which is not registered, nor the running nodes.
+        if !matches!(
+            self.thing,
+            Thing::Actor | Thing::ActorField | Thing::MigratedField
+        ) {
             let checked = self.release(&[Changed]).check_schema().await;
             results.push(checked.map(drop).map_err(|error| error.to_string()));
         }
@@ -289,7 +327,9 @@ impl World {
         for result in results {
             match result {
                 Ok(()) => return Err("it was not refused".to_owned()),
-                Err(error) if !error.contains(fix) || !error.contains(&setting) => {
+                Err(error)
+                    if !error.contains(fix) || !error.replace('\'', "").contains(&setting) =>
+                {
                     return Err(error);
                 }
                 Err(_) => {}
@@ -303,27 +343,60 @@ async fn start_node(node: NodeBuilder) -> Result<Node, String> {
     node.start().await.map_err(|error| error.to_string())
 }
 
-async fn check_table(backend: Backend) {
-    let mut failures = Vec::new();
-    for change in CHANGES {
-        for thing in Thing::ALL.into_iter().filter(|it| (change.applies_to)(*it)) {
-            let mut steps = vec![Starts(&[First]), Starts(&[Old])];
-            if backend == Backend::OfEarlierRelease {
-                steps.push(Downgraded);
-            }
-            steps.extend(change.steps);
+async fn check_cell(thing: Thing, change: &Deploys, backend: Backend) -> Result<(), String> {
+    let mut steps = vec![Starts(&[First]), Starts(&[Old])];
+    if backend == Backend::OfEarlierRelease {
+        steps.push(Downgraded);
+        // Without a record, a moved grain cannot be told from one whose home shares the store.
+        if thing == Thing::Home {
+            steps.push(Starts(&[Old]));
+        }
+    }
+    steps.extend(change.steps);
 
-            let mut world = World::new(thing, backend);
-            for (index, step) in steps.into_iter().enumerate() {
-                if let Err(problem) = Box::pin(world.take(step)).await {
-                    let name = change.name;
-                    failures.push(format!(
-                        "{thing:?}, {name}, step {index} ({step:?}): {problem}"
-                    ));
-                    break;
-                }
+    let mut world = World::new(thing, backend);
+    for (index, step) in steps.into_iter().enumerate() {
+        Box::pin(world.take(step)).await.map_err(|problem| {
+            let name = change.name;
+            format!("{thing:?}, {name}, {backend:?}, step {index} ({step:?}): {problem}")
+        })?;
+    }
+    world.replace_running(None).await;
+    Ok(())
+}
+
+/// Returns the cells of the things that need a cluster, or those of the others.
+fn cells(needs_cluster: bool) -> Vec<(Thing, &'static Deploys)> {
+    let mut cells = Vec::new();
+    for change in CHANGES {
+        for thing in Thing::ALL {
+            if thing.needs_cluster() == needs_cluster && (change.applies_to)(thing) {
+                cells.push((thing, change));
             }
         }
+    }
+    cells
+}
+
+async fn check_table(backend: Backend) {
+    let mut failures = Vec::new();
+    for (thing, change) in cells(false) {
+        failures.extend(check_cell(thing, change, backend).await.err());
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[tokio::test]
+async fn each_thing_that_needs_a_cluster_against_each_change() {
+    let mut failures = Vec::new();
+    for backend in [
+        Backend::Plain,
+        Backend::Encrypted,
+        Backend::OfEarlierRelease,
+    ] {
+        let check = |(thing, change)| check_cell(thing, change, backend);
+        let results = join_all(cells(true).into_iter().map(check)).await;
+        failures.extend(results.into_iter().filter_map(Result::err));
     }
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }

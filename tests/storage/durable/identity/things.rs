@@ -1,6 +1,6 @@
 //! Each stored thing, as several releases declare it.
 
-use akt::grain::{Finished, Task, TaskContext};
+use akt::grain::{Finished, GrainKind, Task, TaskContext};
 use akt::node::NodeBuilder;
 use akt::projection::{Event, Feed, Projection};
 use akt::saga::{Saga, SagaCtx};
@@ -27,6 +27,10 @@ pub enum Thing {
     Field,
     /// A field without a default, which is dropped.
     RequiredField,
+    /// The datacenter of a stored grain.
+    Home,
+    /// The type of a field that a handoff carries.
+    MigratedField,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -131,6 +135,28 @@ counter!(
     grain(key = ByCompany, name = "bank.Seat", durable),
     logins
 );
+
+/// Gives each purse the home that its key selects. The data is under the key 1.
+fn purses_in(homes: [&'static str; 2]) -> GrainKind<Purse> {
+    GrainKind::<Purse>::default().home_with(homes, |homes, key| homes[*key as usize])
+}
+
+counter!(Meter, grain(key = u64, name = "bank.Meter"), sum);
+counter!(FixedMeter, grain(key = u64, name = "bank.Meter"), total);
+
+#[grain(key = u64, name = "bank.Meter")]
+#[derive(Default)]
+struct NarrowMeter {
+    sum: u8,
+}
+
+#[handlers]
+impl NarrowMeter {
+    #[handler]
+    pub fn sum(&self) -> u64 {
+        self.sum.into()
+    }
+}
 
 counter!(Euros, grain(key = u64, name = "bank.Price", durable), euros);
 counter!(Both, grain(key = u64, name = "bank.Price", durable), #[default] euros, cents: Option<u64>);
@@ -254,7 +280,7 @@ pub fn unchanged(node: NodeBuilder) -> NodeBuilder {
 }
 
 impl Thing {
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 14] = [
         Self::Kind,
         Self::Package,
         Self::Reshaped,
@@ -267,7 +293,14 @@ impl Thing {
         Self::Key,
         Self::Field,
         Self::RequiredField,
+        Self::Home,
+        Self::MigratedField,
     ];
+
+    /// Such a thing is deployed to a cluster, in real time, and each release starts beside the previous one.
+    pub fn needs_cluster(self) -> bool {
+        matches!(self, Self::Home | Self::MigratedField)
+    }
 
     /// Returns what the refusal must say, and the name that `accept_schema` needs.
     pub fn refusal(self) -> (&'static str, &'static str) {
@@ -287,6 +320,8 @@ impl Thing {
             Self::Key => ("has moved within the key", "bank.Seat"),
             Self::Field => ("run `akt data migrate`", "bank.Price"),
             Self::RequiredField => ("gives it a `#[default]`", "bank.Contact"),
+            Self::Home => ("restore the `home` function", "bank.Purse"),
+            Self::MigratedField => ("`u8` cannot hold every value of `u64`", "bank.Meter"),
         }
     }
 
@@ -333,6 +368,10 @@ impl Thing {
                 (Self::RequiredField, _) if is_old => node.grain::<Contact>(),
                 (Self::RequiredField, Form::Fixed) => node.grain::<FixedContact>(),
                 (Self::RequiredField, _) => node.grain::<ShortContact>(),
+                (Self::Home, _) if is_old => node.grain_kind(purses_in(["eu", "eu"])),
+                (Self::Home, Form::Fixed) => node.grain_kind(purses_in(["us", "eu"])),
+                (Self::Home, _) => node.grain_kind(purses_in(["us", "us"])),
+                (Self::MigratedField, _) => with_meter(node, *form),
             };
         }
         if self == Self::Part {
@@ -349,9 +388,14 @@ impl Thing {
             (Self::Actor | Self::ActorField, _) => {
                 return exercise_actor(self, node, form, amount).await;
             }
+            (Self::MigratedField, Form::Changed) => node.grain::<NarrowMeter>(1).sum().await,
+            (Self::MigratedField, Form::Fixed) => node.grain::<FixedMeter>(1).add(0).await,
+            (Self::MigratedField, _) => node.grain::<Meter>(1).add(amount).await,
             (_, Form::Changed | Form::Separate) | (Self::Field, Form::Fixed) => return Ok(()),
             (Self::Kind | Self::Package, Form::Fixed) => node.grain::<FixedWallet>(1).add(0).await,
-            (Self::Kind | Self::Package, _) => node.grain::<Purse>(1).add(amount).await,
+            (Self::Kind | Self::Package | Self::Home, _) => {
+                node.grain::<Purse>(1).add(amount).await
+            }
             (Self::Reshaped, Form::Fixed) => node.grain::<FixedPass>(1).add(0).await,
             (Self::Reshaped, _) => node.grain::<Card>(1).add(amount).await,
             (Self::Key, Form::Fixed) => {
@@ -384,6 +428,20 @@ impl Thing {
     pub async fn prepare_fix(self, node: &Node) {
         if self == Self::Field {
             assert_eq!(node.stored::<Both>().migrate().await.unwrap(), 2);
+        }
+    }
+}
+
+fn with_meter(node: NodeBuilder, form: Form) -> NodeBuilder {
+    match form {
+        Form::First | Form::Old => {
+            node.grain_kind(GrainKind::<Meter>::default().migrate(|it| &mut it.sum))
+        }
+        Form::Fixed => {
+            node.grain_kind(GrainKind::<FixedMeter>::default().migrate(|it| &mut it.total))
+        }
+        Form::Changed | Form::Separate => {
+            node.grain_kind(GrainKind::<NarrowMeter>::default().migrate(|it| &mut it.sum))
         }
     }
 }
