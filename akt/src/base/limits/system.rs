@@ -29,8 +29,8 @@ pub(crate) const TOPICS: usize = 65_536;
 /// to them sequentially. Set by `ActorSystemBuilder::max_topic_subscribers`.
 pub(crate) const TOPIC_SUBSCRIBERS: usize = 65_536;
 
-/// Maximum number of patterns per message type. Each is matched against every topic in use. Set by
-/// `ActorSystemBuilder::max_topic_patterns`.
+/// Maximum number of patterns per message type. Each is matched against a topic whose routes are
+/// rebuilt. Set by `ActorSystemBuilder::max_topic_patterns`.
 pub(crate) const TOPIC_PATTERNS: usize = 1024;
 
 /// Maximum length of a topic or group name, in bytes.

@@ -12,6 +12,9 @@ use crate::base::limits::TOPIC_NAME_BYTES_MAX;
 const ONE: &str = "*";
 const REST: &str = ">";
 
+/// How many topics in a row fail to match before a search skips ahead, which costs as much as several matches.
+const MISMATCHES_BEFORE_SKIP: usize = 16;
+
 /// Whether `text` is the name of a topic.
 pub(super) fn is_name(text: &str) -> bool {
     text.len() <= TOPIC_NAME_BYTES_MAX && text.split('.').all(is_word)
@@ -49,18 +52,74 @@ impl Pattern {
         &self.0
     }
 
-    /// Returns the topics that can match, which are those that start with the words before the first wildcard.
-    pub(super) fn candidates<'a, T>(
+    /// Returns the topics that match.
+    pub(super) fn select<'a, T>(
         &'a self,
         topics: &'a BTreeMap<Arc<str>, T>,
     ) -> impl Iterator<Item = (&'a Arc<str>, &'a T)> {
-        let text = self.as_str();
-        let (prefix, end) = match text.split_once(['*', '>']) {
-            Some((prefix, _)) => (prefix, Bound::Unbounded),
-            None => (text, Bound::Included(text)),
-        };
-        let following = topics.range::<str, _>((Bound::Included(prefix), end));
-        following.take_while(move |(name, _)| name.starts_with(prefix))
+        self.search(topics).flatten()
+    }
+
+    /// Yields an item for each topic that it matches the pattern against, which is `None` for a mismatch.
+    ///
+    /// After several mismatches, it skips the topics that fail in the same word. So the cost depends on the number of
+    /// words that the wildcards stand for, and not on the other topics.
+    fn search<'a, T>(
+        &'a self,
+        topics: &'a BTreeMap<Arc<str>, T>,
+    ) -> impl Iterator<Item = Option<(&'a Arc<str>, &'a T)>> {
+        let from =
+            move |first: &str| topics.range::<str, _>((Bound::Included(first), Bound::Unbounded));
+        let prefix = self.0.split(['*', '>']).next().unwrap_or_default();
+        let mut following = from(prefix);
+        let mut mismatches = 0;
+        std::iter::from_fn(move || {
+            let (name, topic) = following
+                .next()
+                .filter(|(name, _)| name.starts_with(prefix))?;
+            if self.matches(name) {
+                mismatches = 0;
+                return Some(Some((name, topic)));
+            }
+            mismatches += 1;
+            if mismatches == MISMATCHES_BEFORE_SKIP {
+                mismatches = 0;
+                following = from(&self.bound_after(name)?);
+            }
+            Some(None)
+        })
+    }
+
+    /// Takes a name that does not match. Returns a text that sorts after it, and not after any later name that
+    /// matches, or `None` if there can be no such name.
+    fn bound_after(&self, name: &str) -> Option<String> {
+        // The bound first collects the words that match, each with its dot.
+        let mut bound = String::with_capacity(name.len() + 1);
+        let mut words = name.split('.');
+        let mut parts = self.0.split('.').peekable();
+        let mut is_below_wildcard = false;
+        while let Some(part) = parts.next() {
+            let Some(word) = words.next() else {
+                // The name is too short, so the very next one may match.
+                return Some(format!("{name}\0"));
+            };
+            if part != ONE && part != word {
+                let separator = if parts.peek().is_some() { "." } else { "" };
+                let sibling = [bound.as_str(), part, separator].concat();
+                if name < sibling.as_str() {
+                    return Some(sibling);
+                }
+                break;
+            }
+            is_below_wildcard |= part == ONE;
+            bound.push_str(word);
+            bound.push('.');
+        }
+
+        // No later name that starts with these words matches. A slash is the character after a dot.
+        bound.pop();
+        bound.push('/');
+        is_below_wildcard.then_some(bound)
     }
 
     pub(super) fn matches(&self, name: &str) -> bool {
@@ -82,7 +141,7 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    use super::{Pattern, TOPIC_NAME_BYTES_MAX, is_name};
+    use super::{MISMATCHES_BEFORE_SKIP, Pattern, TOPIC_NAME_BYTES_MAX, is_name};
 
     #[test]
     fn names_are_dot_separated_words() {
@@ -112,28 +171,74 @@ mod tests {
         }
     }
 
+    fn topics(names: impl IntoIterator<Item = String>) -> BTreeMap<Arc<str>, ()> {
+        names.into_iter().map(|name| (name.into(), ())).collect()
+    }
+
     #[test]
-    fn pattern_visits_only_the_topics_under_its_first_words() {
-        let rooms = (0..100).map(|id| format!("room.{id}.posts"));
-        let others = ["room", "room-a.1", "room.1", "rooms.1", "user.1"].map(String::from);
-        let names = rooms.chain(others);
-        let topics: BTreeMap<Arc<str>, ()> = names.map(|name| (name.into(), ())).collect();
-        for (text, visited) in [
+    fn pattern_skips_the_topics_that_its_words_exclude() {
+        let ids = 0..1000;
+        let topics =
+            topics(ids.flat_map(|id| ["room", "user"].map(|kind| format!("{kind}.{id}.posts"))));
+        for (text, matching) in [
             ("room.1.*", 1),
             ("room.1.>", 1),
-            ("room", 1),
-            ("room.2", 0),
-            ("user.*", 1),
-            ("room.*.posts", 101),
-            ("*.1", 105),
-            (">", 105),
+            ("room.1.posts", 1),
+            ("room.1", 0),
+            ("shop.*", 0),
+            ("*.500.posts", 2),
+            ("*.500.>", 2),
+            ("*.500", 0),
+            ("*", 0),
         ] {
             let pattern = Pattern::parse(text).unwrap();
-            assert_eq!(pattern.candidates(&topics).count(), visited, "{text}");
-            let found = pattern.candidates(&topics).map(|(name, ())| name);
-            let found = found.filter(|name| pattern.matches(name));
-            let expected = topics.keys().filter(|name| pattern.matches(name));
-            assert!(found.eq(expected), "{text}");
+            assert_eq!(pattern.select(&topics).count(), matching, "{text}");
+            // Under each of the two first words, it skips to the matching topics, and then past the others.
+            let limit = matching + 2 * 2 * MISMATCHES_BEFORE_SKIP;
+            assert!(pattern.search(&topics).count() <= limit, "{text}");
+        }
+    }
+
+    /// Returns all texts of up to three of `words`.
+    fn combinations(words: &[&str]) -> Vec<String> {
+        let extend = |heads: &[String]| -> Vec<String> {
+            let longer = heads
+                .iter()
+                .flat_map(|head| words.iter().map(move |word| format!("{head}.{word}")));
+            longer.collect()
+        };
+        let one: Vec<_> = words.iter().map(|word| word.to_string()).collect();
+        let two = extend(&one);
+        let three = extend(&two);
+        [one, two, three].concat()
+    }
+
+    #[test]
+    fn pattern_selects_every_topic_that_it_matches() {
+        // A hyphen sorts before a dot, and a slash after it.
+        let names = combinations(&["a", "a-", "a/", "ab", "ä"]);
+        let patterns = combinations(&["a", "a-", "a/", "b", "*", ">"]);
+        let topics = topics(names);
+        for pattern in patterns.iter().filter_map(|text| Pattern::parse(text)) {
+            let (matching, others): (Vec<_>, Vec<_>) =
+                topics.keys().partition(|name| pattern.matches(name));
+            let found: Vec<_> = pattern.select(&topics).map(|(name, ())| name).collect();
+            assert_eq!(found, matching, "{pattern:?}");
+
+            // A search can skip ahead from any mismatch.
+            for name in others {
+                let bound = pattern.bound_after(name).map(Arc::<str>::from);
+                assert!(
+                    bound.as_ref().is_none_or(|bound| bound > name),
+                    "{pattern:?} at {name}"
+                );
+                if let Some(next) = matching.iter().find(|next| **next > name) {
+                    assert!(
+                        bound.is_some_and(|bound| bound <= **next),
+                        "{pattern:?} at {name}"
+                    );
+                }
+            }
         }
     }
 

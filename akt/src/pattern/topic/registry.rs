@@ -183,8 +183,7 @@ impl<M> State<M> {
                     .collect()
             }
             Subject::Pattern(pattern) => pattern
-                .candidates(&self.topics)
-                .filter(|(name, _)| pattern.matches(name))
+                .select(&self.topics)
                 .filter_map(|(_, place)| place.topic.upgrade())
                 .collect(),
         };
