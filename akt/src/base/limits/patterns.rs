@@ -72,8 +72,8 @@ pub(crate) const AGGREGATE_WITHIN: Duration = Duration::from_secs(30);
 /// Maximum number of concurrent asks in a batch or aggregate. Set by `concurrency`.
 pub(crate) const BATCH_ASKS: usize = 1024;
 
-/// Maximum number of routees per router. A hash ring has [`ROUTER_VIRTUAL_NODES`] points per routee
-/// and is rebuilt on every change, which takes a few milliseconds at this size.
+/// Maximum number of routees per router. Every change copies the routing table, so that senders need
+/// no lock. That includes a hash ring, which has [`ROUTER_VIRTUAL_NODES`] points per routee.
 pub(crate) const ROUTER_ROUTEES: usize = 1024;
 
 /// Number of points per routee on a consistent-hash ring. This balances keys to within about 10%.

@@ -66,21 +66,56 @@ impl Hashing {
 /// The points of all routees, in order.
 #[derive(Debug, Default)]
 pub(super) struct Ring {
+    /// Each position with the index of its routee.
     points: Vec<(u64, usize)>,
-    routees: usize,
+    /// The seed of each routee.
+    seeds: Vec<u64>,
 }
 
 impl Ring {
-    /// Builds a ring from one seed per routee. Seeds determine the points and should be distinct.
-    pub(super) fn new(seeds: impl ExactSizeIterator<Item = u64>, virtual_nodes: u32) -> Self {
-        let routees = seeds.len();
-        let mut points = Vec::new();
-        for (routee, seed) in seeds.enumerate() {
+    /// Returns the ring for one seed per routee. Seeds determine the points and should be distinct.
+    ///
+    /// It copies the points of the routees that the two rings start and end with, and computes only the others.
+    /// `virtual_nodes` must therefore be the same for both.
+    pub(super) fn with_seeds(&self, seeds: Vec<u64>, virtual_nodes: u32) -> Self {
+        debug_assert_eq!(self.points.len(), self.seeds.len() * virtual_nodes as usize);
+        let is_same = |(old, new): &(&u64, &u64)| old == new;
+        let head = self.seeds.iter().zip(&seeds).take_while(is_same).count();
+        let from_end = self
+            .seeds
+            .iter()
+            .skip(head)
+            .rev()
+            .zip(seeds.iter().skip(head).rev());
+        let tail = from_end.take_while(is_same).count();
+        let old_tail = self.seeds.len() - tail;
+        let new_tail = seeds.len() - tail;
+
+        let mut added = Vec::new();
+        for (routee, seed) in seeds.iter().enumerate().take(new_tail).skip(head) {
             let nodes = 0..virtual_nodes;
-            points.extend(nodes.map(|node| (xxh3_64_with_seed(&node.to_le_bytes(), seed), routee)));
+            added.extend(nodes.map(|node| (xxh3_64_with_seed(&node.to_le_bytes(), *seed), routee)));
         }
-        points.sort_unstable();
-        Self { points, routees }
+        added.sort_unstable();
+
+        let mut added = added.into_iter().peekable();
+        let mut points = Vec::with_capacity(seeds.len() * virtual_nodes as usize);
+        for &(position, routee) in &self.points {
+            if (head..old_tail).contains(&routee) {
+                continue;
+            }
+            let routee = if routee < head {
+                routee
+            } else {
+                routee - old_tail + new_tail
+            };
+            while let Some(earlier) = added.next_if(|point| *point < (position, routee)) {
+                points.push(earlier);
+            }
+            points.push((position, routee));
+        }
+        points.extend(added);
+        Self { points, seeds }
     }
 
     /// Visits each routee once in ring order, starting with the key's owner.
@@ -120,7 +155,7 @@ impl Iterator for Walk<'_> {
                 return Some(routee);
             };
             if self.seen.is_empty() {
-                self.seen.resize(self.ring.routees, false);
+                self.seen.resize(self.ring.seeds.len(), false);
                 if let Some(seen) = self.seen.get_mut(first) {
                     *seen = true;
                 }
@@ -158,18 +193,17 @@ mod tests {
     use super::{Ring, capacity, hash_of};
     use crate::base::limits::{ROUTER_LOAD_FLOOR, ROUTER_VIRTUAL_NODES};
 
+    fn ring(seeds: &[u64]) -> Ring {
+        Ring::default().with_seeds(seeds.to_vec(), ROUTER_VIRTUAL_NODES)
+    }
+
     fn owner(ring: &Ring, seeds: &[u64], hash: u64) -> u64 {
         seeds[ring.walk(hash).next().unwrap()]
     }
 
     #[test]
     fn empty_ring_has_no_owner() {
-        assert_eq!(
-            Ring::new([].into_iter(), ROUTER_VIRTUAL_NODES)
-                .walk(7)
-                .next(),
-            None
-        );
+        assert_eq!(ring(&[]).walk(7).next(), None);
     }
 
     #[test]
@@ -182,7 +216,7 @@ mod tests {
     #[test]
     fn every_routee_has_about_its_share() {
         let seeds: Vec<u64> = (0..10).collect();
-        let ring = Ring::new(seeds.iter().copied(), ROUTER_VIRTUAL_NODES);
+        let ring = ring(&seeds);
         let mut keys = [0_usize; 10];
         for key in 0..100_000_u64 {
             keys[ring.walk(hash_of(&key)).next().unwrap()] += 1;
@@ -207,10 +241,21 @@ mod tests {
         })]
 
         #[test]
+        fn changed_ring_equals_a_new_one(
+            changes in prop::collection::vec(prop::collection::vec(0..3_u64, 0..6), 1..8),
+        ) {
+            let mut changed = Ring::default();
+            for seeds in changes {
+                changed = changed.with_seeds(seeds.clone(), ROUTER_VIRTUAL_NODES);
+                prop_assert_eq!(&changed.points, &ring(&seeds).points);
+            }
+        }
+
+        #[test]
         fn a_walk_meets_each_routee_once(
             seeds in prop::collection::btree_set(any::<u64>(), 1..40), hash in any::<u64>(),
         ) {
-            let ring = Ring::new(seeds.iter().copied(), ROUTER_VIRTUAL_NODES);
+            let ring = ring(&Vec::from_iter(seeds.iter().copied()));
             let met: Vec<usize> = ring.walk(hash).collect();
             prop_assert_eq!(met.len(), seeds.len());
             prop_assert_eq!(met.iter().collect::<BTreeSet<_>>().len(), seeds.len());
@@ -224,8 +269,8 @@ mod tests {
             let all: Vec<u64> = seeds.into_iter().collect();
             let mut rest = all.clone();
             let one = rest.remove(which.index(all.len()));
-            let with = Ring::new(all.iter().copied(), ROUTER_VIRTUAL_NODES);
-            let without = Ring::new(rest.iter().copied(), ROUTER_VIRTUAL_NODES);
+            let with = ring(&all);
+            let without = ring(&rest);
             for hash in hashes {
                 let before = owner(&with, &all, hash);
                 let after = owner(&without, &rest, hash);
@@ -240,7 +285,7 @@ mod tests {
         fn no_routee_exceeds_load_bound(
             routees in 1..12_usize, factor in 1.0..3.0_f64, hashes in prop::collection::vec(0..30_u64, 1..800),
         ) {
-            let ring = Ring::new((0..routees as u64).collect::<Vec<_>>().into_iter(), ROUTER_VIRTUAL_NODES);
+            let ring = ring(&Vec::from_iter(0..routees as u64));
             let mut loads = vec![0_usize; routees];
             for (total, hash) in hashes.into_iter().enumerate() {
                 let bound = capacity(total, routees, factor);

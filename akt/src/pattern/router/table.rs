@@ -204,7 +204,7 @@ pub(super) struct Tables<P> {
 
 impl<P: Protocol> Tables<P> {
     pub(super) fn new(routing: Routing, hashing: Hashing) -> Self {
-        let (table, released) = table(&[], false, routing, &hashing);
+        let (table, released) = table(&[], false, Ring::default());
         Self {
             now: ArcSwap::from_pointee(table),
             book: Mutex::new(Book {
@@ -230,13 +230,23 @@ impl<P: Protocol> Tables<P> {
     pub(super) fn change<R>(&self, act: impl FnOnce(&mut Routees<P>) -> R) -> (R, Retired<P>) {
         let mut book = self.book.lock();
         let done = act(&mut book.routees);
-        let (new, released) = table(&book.routees, book.closed, self.routing, &self.hashing);
+        let ring = self.ring_of(&book.routees);
+        let (new, released) = table(&book.routees, book.closed, ring);
         let released = std::mem::replace(&mut book.released, released);
         let held = Arc::clone(&new.held);
         let table = self.now.swap(Arc::new(new));
         let _is_first = table.held.next.set(held);
         drop(book);
         (done, Retired { table, released })
+    }
+
+    fn ring_of(&self, routees: &[Arc<Routee<P>>]) -> Ring {
+        if !self.routing.hashes() {
+            return Ring::default();
+        }
+        let seeds = routees.iter().map(|routee| routee.seed).collect();
+        let current = self.now.load();
+        current.ring.with_seeds(seeds, self.hashing.virtual_nodes)
     }
 
     /// Closes the table and returns its routees, or `None` if it was already closed.
@@ -261,18 +271,9 @@ impl<P> fmt::Debug for Tables<P> {
 fn table<P>(
     routees: &[Arc<Routee<P>>],
     closed: bool,
-    routing: Routing,
-    hashing: &Hashing,
+    ring: Ring,
 ) -> (Table<P>, oneshot::Receiver<Infallible>) {
     let (told, released) = oneshot::channel();
-    let ring = if routing.hashes() {
-        Ring::new(
-            routees.iter().map(|routee| routee.seed),
-            hashing.virtual_nodes,
-        )
-    } else {
-        Ring::default()
-    };
     let table = Table {
         routees: routees.to_vec(),
         ring,
