@@ -38,6 +38,7 @@ const THROTTLE_PERIOD = 500;
 const THROTTLE_PROBES = 0.05;
 const THROTTLE_CLASSES = 256;
 const CLOSE_UNAUTHENTICATED = 4401;
+const CLOSE_SHUTDOWN = { code: 1001, reason: "the server is shutting down" };
 function problemOf(code, status, title) {
     return { type: `urn:akt:${code}`, status, title };
 }
@@ -461,8 +462,18 @@ class Socket {
             this.expectReady();
         };
         socket.onmessage = this.reader(socket);
-        socket.onclose = (event) => drop(event.code);
+        socket.onclose = ({ code, reason }) => {
+            if (code === CLOSE_SHUTDOWN.code && reason === CLOSE_SHUTDOWN.reason)
+                this.forgetUnansweredCalls(socket);
+            drop(code);
+        };
         socket.onerror = () => drop();
+    }
+    forgetUnansweredCalls(socket) {
+        for (const attempt of this.attempts.values()) {
+            if (attempt.isCall && attempt.socket === socket)
+                attempt.isSent = false;
+        }
     }
     reader(socket) {
         const decoder = new TextDecoder();

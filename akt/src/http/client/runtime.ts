@@ -288,6 +288,8 @@ const THROTTLE_PROBES = 0.05;
 /** Once there are this many classes of calls, no grain gets its own. */
 const THROTTLE_CLASSES = 256;
 const CLOSE_UNAUTHENTICATED = 4401;
+/** A proxy may use the same code while calls are running, so only the reason tells that the server has closed the socket. */
+const CLOSE_SHUTDOWN = { code: 1001, reason: "the server is shutting down" };
 
 function problemOf(code: string, status: number, title: string): Problem {
   return { type: `urn:akt:${code}`, status, title };
@@ -731,9 +733,19 @@ class Socket {
       this.expectReady();
     };
     socket.onmessage = this.reader(socket);
-    socket.onclose = (event) => drop(event.code);
+    socket.onclose = ({ code, reason }) => {
+      if (code === CLOSE_SHUTDOWN.code && reason === CLOSE_SHUTDOWN.reason) this.forgetUnansweredCalls(socket);
+      drop(code);
+    };
     // Some runtimes report a failed handshake without a `close` event.
     socket.onerror = () => drop();
+  }
+
+  /** A server that shuts down has replied to every call that it has begun, and has discarded the rest. */
+  private forgetUnansweredCalls(socket: WebSocket): void {
+    for (const attempt of this.attempts.values()) {
+      if (attempt.isCall && attempt.socket === socket) attempt.isSent = false;
+    }
   }
 
   /** Acknowledges messages, and joins the binary parts of a large one. */

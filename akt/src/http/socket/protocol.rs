@@ -193,6 +193,7 @@ pub(super) enum Close {
 }
 
 impl Close {
+    /// It must follow the replies to all calls that have begun. The client knows this reason, and repeats the others.
     pub(super) const SHUTDOWN: Self = Self::new(1001, "the server is shutting down");
     pub(super) const INVALID_FRAME: Self = Self::new(1002, "the frame violates RFC 6455");
     pub(super) const INVALID_TEXT: Self = Self::new(1007, "the text is not valid UTF-8");

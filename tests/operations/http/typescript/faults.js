@@ -81,6 +81,19 @@ test("a call without a key is retried only until it may have run", async (t) => 
   assert.equal(await code, "outcome-unknown");
 });
 
+test("a call without a key is retried if a server that shuts down has not begun it", async (t) => {
+  const { room, accept } = setup(t);
+  const call = codeOf(room.plain());
+  (await accept()).onclose({ code: 1001, reason: "the server is shutting down" });
+  const socket = await accept();
+  socket.reply({ type: "result", value: "1" });
+  assert.deepEqual(await call, { ok: true, value: 1n });
+
+  const behindProxy = codeOf(room.plain());
+  socket.onclose({ code: 1001, reason: "" });
+  assert.equal(await behindProxy, "outcome-unknown");
+});
+
 test("a timeout tells whether any attempt may have run", async (t) => {
   const { room, accept, advance } = setup(t);
   const sent = codeOf(room.keyed());
