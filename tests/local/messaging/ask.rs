@@ -202,6 +202,41 @@ fn timeout_does_not_depend_on_the_previous_ask() {
     });
 }
 
+/// After an answered ask, a long timeout starts without a reading of the clock.
+#[test]
+fn long_timeout_counts_from_the_send_however_late_it_is_awaited() {
+    const LIMIT: Duration = Duration::from_secs(1);
+
+    on_every_runtime(|system| async move {
+        let quick = system.spawn(answers().0).await.unwrap();
+        let (actor, latch, _) = answers();
+        let blocked = system.spawn(actor).await.unwrap();
+        let awaited_at_once = task({
+            let quick = quick.clone();
+            let blocked = blocked.clone();
+            async move {
+                quick.double(1).timeout(60 * LIMIT).await.unwrap();
+                let start = tokio::time::Instant::now();
+                let outcome = blocked.double_late(1).timeout(LIMIT).await;
+                assert_eq!(outcome, Err(AskError::Timeout));
+                assert!(start.elapsed() >= LIMIT);
+            }
+        });
+        let awaited_late = task(async move {
+            quick.double(1).timeout(60 * LIMIT).await.unwrap();
+            let ask = blocked.double_late(1).timeout(LIMIT).into_future();
+            // The first sleep ends after any timer that the thread has kept.
+            tokio::time::sleep(LIMIT / 10).await;
+            tokio::time::sleep(LIMIT).await;
+            let outcome = tokio::time::timeout(LIMIT * 9 / 10, ask).await;
+            assert_eq!(outcome, Ok(Err(AskError::Timeout)));
+        });
+        awaited_at_once.await;
+        awaited_late.await;
+        latch.open(2);
+    });
+}
+
 #[test]
 fn a_call_with_a_timeout_sends_nothing_before_it_is_awaited() {
     in_virtual_time(|system| async move {

@@ -22,7 +22,6 @@ use crate::actor::error::{AskError, TellError};
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::reply::{Receiver, Reply};
 use crate::actor::traits::Protocol;
-use crate::base::time;
 use crate::dispatch::{self, InlineTicket, TicketWatch};
 
 /// A message that is ready to be sent. Await it to ask, or [`tell`](Call::tell) it.
@@ -141,7 +140,7 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// Sets a timeout for the ask, which includes any wait for capacity.
     ///
     /// After `limit`, the ask fails with [`Timeout`](AskError::Timeout), but the message may still
-    /// be handled. Nothing is sent until the call is awaited.
+    /// be handled. Nothing is sent until the call is awaited. A limit of a second or more can end 20 ms late.
     ///
     /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend. For a grain on
     /// this node, `limit` replaces the default timeout, which is the same as that of a remote ask.
@@ -421,11 +420,16 @@ impl<P: Protocol + Send, T: Send + 'static, E: Send + 'static> IntoFuture
 
     /// Sends the message and starts the timeout.
     fn into_future(self) -> TimedAsk<T, E> {
-        let deadline = time::later(time::now(), self.limit);
+        let mut deadline = Deadline::after(self.limit);
+        let limit = if cfg!(feature = "persistence") && self.call.target.has_admission_control() {
+            TimeLimit::Until(deadline.at())
+        } else {
+            TimeLimit::Own
+        };
         TimedAsk {
-            deadline: Deadline::new(deadline),
+            deadline,
             // The timeout must fire even if the handler blocks its thread.
-            ask: self.call.ask_within(TimeLimit::Until(deadline)),
+            ask: self.call.ask_within(limit),
             limit: self.limit,
         }
     }

@@ -36,7 +36,9 @@ pub(super) enum TimeLimit {
     Default,
     /// Only the handler's timeout.
     OfHandler,
-    /// The caller's own deadline, which the caller enforces.
+    /// The caller's own timeout, which the caller enforces.
+    Own,
+    /// Like `Own`, for a target whose admission control must know the deadline.
     Until(Instant),
 }
 
@@ -75,7 +77,7 @@ impl AskState {
     ) {
         let own_deadline = match limit {
             TimeLimit::Until(deadline) => Some(deadline),
-            TimeLimit::Default | TimeLimit::OfHandler => None,
+            TimeLimit::Default | TimeLimit::OfHandler | TimeLimit::Own => None,
         };
         let inside = current::is_inside();
         let mut reentrant = false;
@@ -83,7 +85,8 @@ impl AskState {
             let (returned, options) = target.options_of(message);
             message = returned;
             reentrant = inside && options.reentrant;
-            if options.timeout_ms > 0 && own_deadline.is_none() {
+            if options.timeout_ms > 0 && matches!(limit, TimeLimit::Default | TimeLimit::OfHandler)
+            {
                 let declared = Duration::from_millis(options.timeout_ms.into());
                 self.ends_after(handler_timeout(declared, target.has_admission_control()));
             }
@@ -228,27 +231,23 @@ impl AskState {
     fn ends_after(&mut self, left: Duration) {
         let end = time::later(time::now(), left);
         let extras = self.extras();
-        if extras.limit.as_ref().is_none_or(|before| end < before.at()) {
+        if extras.limit.as_mut().is_none_or(|before| end < before.at()) {
             extras.limit = Some(Deadline::new(end));
         }
     }
 
     #[inline(never)]
     fn set_default_timeout(&mut self, default: DefaultTimeout) {
-        let end = time::later(time::now(), default.limit);
-        self.extras().limit = Some(Deadline::on_runtime(end, default.runtime));
+        self.extras().limit = Some(Deadline::after(default.limit).on_runtime(default.runtime));
     }
 
     /// Gives the ask a budget that ends at the earliest of its deadlines.
     #[inline(never)]
     fn set_budget(&mut self, own_deadline: Option<Instant>) {
-        let limit = self
-            .extras
-            .as_ref()
-            .and_then(|extras| extras.limit.as_ref());
+        let limit = self.limit().map(Deadline::at);
         let context = MessageContext::current();
         let inherited = context.as_ref().and_then(MessageContext::deadline);
-        let deadlines = [own_deadline, limit.map(Deadline::at), inherited];
+        let deadlines = [own_deadline, limit, inherited];
         if let Some(deadline) = deadlines.into_iter().flatten().min() {
             self.extras().budget = Some(TimeBudget::until(deadline).in_context(context.as_ref()));
         }
