@@ -123,7 +123,10 @@ impl Digest {
 
     /// Encodes the schema, the whole hash and the scalars.
     pub(crate) fn to_bytes(&self) -> Bytes {
-        let mut bytes = [&self.schema.to_be_bytes()[..], &self.whole.to_be_bytes()].concat();
+        let head = size_of_val(&self.schema) + size_of_val(&self.whole);
+        let mut bytes = Vec::with_capacity(head + size_of_val(self.scalars.as_slice()));
+        bytes.extend(self.schema.to_be_bytes());
+        bytes.extend(self.whole.to_be_bytes());
         for scalar in &self.scalars {
             bytes.extend(scalar.path);
             bytes.extend(scalar.value);

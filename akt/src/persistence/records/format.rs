@@ -438,6 +438,20 @@ pub(crate) fn encode_record(
     )
 }
 
+/// Like [`encode_record`], for a record of about `bytes` that has no type of its own.
+pub(super) fn write_record(
+    bytes: usize,
+    put: &dyn Fn(&mut NamedWriter<'_>),
+) -> Result<Bytes, EncodeError> {
+    let mut buffer = AlignedBuffer::with_limit(3 * DURABLE_RECORD_BYTES);
+    buffer.reserve_exact(bytes);
+    let mut writer = NamedWriter::new(&mut buffer, None);
+    put(&mut writer);
+    writer.finish()?;
+    buffer.finish(0)?;
+    Ok(from_payload(buffer.as_slice()))
+}
+
 /// Encodes a value that contains a whole state.
 #[cfg(feature = "saga")]
 pub(crate) fn encode_large(value: &impl Wire) -> Result<Bytes, StoreError> {

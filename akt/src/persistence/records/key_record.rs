@@ -11,8 +11,8 @@ use super::record_kind::RecordKind;
 use crate::persistence::keys::key_scope::Owner;
 use crate::persistence::keys::renamed_keys;
 use crate::persistence::store::{Record, RecordId, Write};
-use crate::wire::MethodId;
-use crate::wire::inspect::{Composite, Field};
+use crate::wire::inspect::Composite;
+use crate::wire::{MethodId, NamedWriter, PartWriter, Schema};
 
 const TIME: &str = "akt.time";
 const ARGUMENTS: &str = "akt.arguments";
@@ -21,6 +21,9 @@ const HAD_LARGE_REPLY: &str = "akt.large_reply";
 const HAS_MAX_AGE: &str = "akt.has_max_age";
 const HISTORY: &str = "akt.history";
 const IS_OF_CALLER: &str = "akt.of_caller";
+
+/// A buffer with this much capacity besides the reply holds most records without growing.
+const USUAL_NOTE_BYTES: usize = 256;
 
 /// Carries the notes of a key without a reply: an empty variant that no reply type has.
 const NO_REPLY: &[u8] = b"\x0d\0\0\0\0\x0c\0akt.no_reply\0\0\0\0";
@@ -75,36 +78,45 @@ impl KeyRecord {
         Self::parse_name(name).is_some_and(|(method, _)| method == ATTEMPT_METHOD)
     }
 
+    /// Each keyed call runs this, so it writes all levels into one buffer.
     pub(in crate::persistence) fn encode(&self) -> Bytes {
-        let time = format::note(&self.time);
-        let arguments = format::note(&self.arguments.as_ref().map(Digest::to_bytes));
-        let had_large_reply = self.had_large_reply.then(|| format::note(&true));
-        let codecs = self.arguments.as_ref().and_then(Digest::coded_to_bytes);
-        let codecs = codecs.map(|bytes| format::note(&bytes));
-        let renamed = self.precedes_rename.then(|| format::note(&true));
-        let has_max_age = self.has_max_age.then(|| format::note(&true));
-        let is_of_caller = self
-            .owner
-            .map(|owner| format::note(&(owner == Owner::Caller)));
-        let history = self.history.as_ref().map(format::note);
-        let optional = [
-            (CODECS, &codecs),
-            (renamed_keys::NOTE, &renamed),
-            (HAS_MAX_AGE, &has_max_age),
-            (IS_OF_CALLER, &is_of_caller),
-            (HAD_LARGE_REPLY, &had_large_reply),
-            (HISTORY, &history),
-        ];
-        let mut notes = vec![Field::new(TIME, &time), Field::new(ARGUMENTS, &arguments)];
-        for (name, value) in optional {
-            notes.extend(value.as_deref().map(|value| Field::new(name, value)));
-        }
-        let reply = Composite::result(self.reply.as_deref().unwrap_or(NO_REPLY));
-        let reply = Some(Bytes::from(reply.with_notes(&notes)));
-        let Ok(data) = format::encode(&(0_u64, reply)) else {
+        let reply = self.reply.as_deref().unwrap_or(NO_REPLY);
+        let noted = |out: &mut NamedWriter<'_>| {
+            Composite::result(reply).write_with_notes(out, |notes| self.write_notes(notes));
+        };
+        let data = format::write_record(reply.len() + USUAL_NOTE_BYTES, &|out| {
+            out.open_list(2);
+            out.unsigned(0);
+            out.some_as(|out| out.bytes_of(noted));
+        });
+        let Ok(data) = data else {
             unreachable!("invariant: a stored reply is smaller than a record");
         };
         data
+    }
+
+    fn write_notes(&self, notes: &mut PartWriter<'_, '_>) {
+        let arguments = self.arguments.as_ref();
+        notes.write(TIME, |out| self.time.put(out));
+        notes.write(ARGUMENTS, |out| arguments.map(Digest::to_bytes).put(out));
+        if let Some(codecs) = arguments.and_then(Digest::coded_to_bytes) {
+            notes.write(CODECS, |out| out.bytes(&codecs));
+        }
+
+        let flags = [
+            (renamed_keys::NOTE, self.precedes_rename.then_some(true)),
+            (HAS_MAX_AGE, self.has_max_age.then_some(true)),
+            (IS_OF_CALLER, self.owner.map(|it| it == Owner::Caller)),
+            (HAD_LARGE_REPLY, self.had_large_reply.then_some(true)),
+        ];
+        for (name, flag) in flags {
+            if let Some(flag) = flag {
+                notes.write(name, |out| out.truth(flag));
+            }
+        }
+        if let Some(history) = &self.history {
+            notes.write(HISTORY, |out| out.bytes(history));
+        }
     }
 
     pub(in crate::persistence) fn decode(stored: &[u8]) -> Result<Self, String> {

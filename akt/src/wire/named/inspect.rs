@@ -66,6 +66,21 @@ impl<'a> Composite<'a> {
         out
     }
 
+    /// Like [`with_notes`](Self::with_notes), for notes that are not encoded yet.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn write_with_notes(
+        &self,
+        out: &mut super::NamedWriter<'_>,
+        notes: impl FnOnce(&mut super::PartWriter<'_, '_>),
+    ) {
+        out.raw(self.head);
+        out.parts(|parts| {
+            let own = self.fields.iter().filter(|field| !field.is_note());
+            own.for_each(|field| parts.copy(field));
+            notes(parts);
+        });
+    }
+
     /// Encodes this struct with the values of `other`, which may have another version. Returns
     /// `None` if `other` has a field that this one lacks.
     pub(crate) fn overlaid_with(&self, other: &Self) -> Option<Overlay> {

@@ -165,22 +165,38 @@ impl<'a> NamedWriter<'a> {
         self.arguments.take()
     }
 
+    #[inline]
     pub(crate) fn raw(&mut self, bytes: &[u8]) {
         // Excess bytes are counted and reported at the end.
         let _ = Writer::<WireFailure>::write(self.out, bytes);
     }
 
+    /// Like [`raw`](Self::raw), but a known length needs no call to copy the bytes.
+    #[inline]
+    fn array<const N: usize>(&mut self, bytes: [u8; N]) {
+        let _ = Writer::<WireFailure>::write(self.out, &bytes);
+    }
+
+    #[inline]
     fn tag(&mut self, tag: Tag) {
-        self.raw(&[tag as u8]);
+        self.array([tag as u8]);
     }
 
-    /// Writes a count. If it saturates, the value is too large and is rejected at the end.
-    fn count(&mut self, count: usize) {
-        self.raw(&u32::try_from(count).unwrap_or(u32::MAX).to_le_bytes());
+    /// Writes a tag, and the version or the count that follows it.
+    #[inline]
+    fn head(&mut self, tag: Tag, number: u32) {
+        let [a, b, c, d] = number.to_le_bytes();
+        self.array([tag as u8, a, b, c, d]);
     }
 
+    /// Writes a tag and a count. If that saturates, the value is too large and is rejected at the end.
+    fn counted(&mut self, tag: Tag, count: usize) {
+        self.head(tag, u32::try_from(count).unwrap_or(u32::MAX));
+    }
+
+    #[inline]
     fn name(&mut self, name: &str) {
-        self.raw(&u16::try_from(name.len()).unwrap_or(u16::MAX).to_le_bytes());
+        self.array(u16::try_from(name.len()).unwrap_or(u16::MAX).to_le_bytes());
         self.raw(name.as_bytes());
     }
 
@@ -199,8 +215,7 @@ impl<'a> NamedWriter<'a> {
     /// Writes an integer under `tag`, so that a value with a unit is not read as a plain integer.
     fn unsigned_as(&mut self, tag: Tag, number: u128) {
         let bits = u128::BITS - number.leading_zeros();
-        self.tag(tag);
-        self.whole(&number.to_le_bytes(), bits.div_ceil(8));
+        self.whole(tag, number.to_le_bytes(), bits.div_ceil(8));
     }
 
     pub(crate) fn character(&mut self, value: char) {
@@ -220,32 +235,43 @@ impl<'a> NamedWriter<'a> {
         let same = number.leading_ones().max(number.leading_zeros());
         // One more, for the sign.
         let bits = i128::BITS - same + 1;
-        self.tag(Tag::Signed);
-        self.whole(&number.to_le_bytes(), bits.div_ceil(8));
+        self.whole(Tag::Signed, number.to_le_bytes(), bits.div_ceil(8));
     }
 
-    fn whole(&mut self, bytes: &[u8; 16], length: u32) {
-        let length = length.min(16);
-        let kept = bytes.get(..length as usize).unwrap_or(bytes);
-        self.raw(&[u8::try_from(length).unwrap_or_default()]);
-        self.raw(kept);
+    #[inline]
+    fn whole(&mut self, tag: Tag, digits: [u8; 16], length: u32) {
+        let length = u8::try_from(length.min(16)).unwrap_or_default();
+        let mut bytes = [0; 18];
+        let [first, second, rest @ ..] = &mut bytes;
+        *first = tag as u8;
+        *second = length;
+        *rest = digits;
+        self.raw(bytes.get(..2 + usize::from(length)).unwrap_or(&bytes));
     }
 
     pub(crate) fn float(&mut self, number: f64) {
         self.tag(Tag::Float);
-        self.raw(&number.to_le_bytes());
+        self.array(number.to_le_bytes());
     }
 
     pub(crate) fn text(&mut self, text: &str) {
-        self.tag(Tag::Text);
-        self.count(text.len());
+        self.counted(Tag::Text, text.len());
         self.raw(text.as_bytes());
     }
 
     pub(crate) fn bytes(&mut self, bytes: &[u8]) {
-        self.tag(Tag::Bytes);
-        self.count(bytes.len());
+        self.counted(Tag::Bytes, bytes.len());
         self.raw(bytes);
+    }
+
+    /// Writes a byte string that holds the value which `write` writes.
+    #[cfg(feature = "persistence")]
+    pub(crate) fn bytes_of(&mut self, write: impl FnOnce(&mut Self)) {
+        self.tag(Tag::Bytes);
+        let length = self.leave();
+        let start = self.out.pos();
+        write(self);
+        self.fill(length, self.out.pos() - start);
     }
 
     pub(crate) fn none(&mut self) {
@@ -310,8 +336,7 @@ impl<'a> NamedWriter<'a> {
 
     /// Opens a list whose values follow.
     pub(crate) fn open_list(&mut self, count: usize) {
-        self.tag(Tag::List);
-        self.count(count);
+        self.counted(Tag::List, count);
     }
 
     pub(crate) fn map<'v, K: Schema, V: Schema>(
@@ -328,8 +353,7 @@ impl<'a> NamedWriter<'a> {
 
     /// Opens a map whose keys and values follow.
     pub(crate) fn open_map(&mut self, count: usize) {
-        self.tag(Tag::Map);
-        self.count(count);
+        self.counted(Tag::Map, count);
     }
 
     /// Writes a nested value.
@@ -350,8 +374,7 @@ impl<'a> NamedWriter<'a> {
 
     /// Writes a struct with its version and fields.
     pub fn structure(&mut self, version: u32, parts: impl FnOnce(&mut PartWriter<'_, 'a>)) {
-        self.tag(Tag::Structure);
-        self.raw(&version.to_le_bytes());
+        self.head(Tag::Structure, version);
         self.parts(parts);
     }
 
@@ -365,13 +388,12 @@ impl<'a> NamedWriter<'a> {
         if version == RESULT {
             self.open_envelope();
         }
-        self.tag(Tag::Variant);
-        self.raw(&version.to_le_bytes());
+        self.head(Tag::Variant, version);
         self.name(name);
         self.parts(parts);
     }
 
-    fn parts(&mut self, write: impl FnOnce(&mut PartWriter<'_, 'a>)) {
+    pub(super) fn parts(&mut self, write: impl FnOnce(&mut PartWriter<'_, 'a>)) {
         let count = self.leave();
         let mut parts = PartWriter {
             out: self,
@@ -383,13 +405,15 @@ impl<'a> NamedWriter<'a> {
     }
 
     /// Reserves space for a count and returns its offset.
+    #[inline]
     fn leave(&mut self) -> usize {
         let place = self.out.pos();
-        self.count(0);
+        self.array([0; size_of::<u32>()]);
         place
     }
 
     /// Fills in a reserved count, unless it is past the buffer's limit.
+    #[inline]
     fn fill(&mut self, place: usize, number: usize) {
         let number = u32::try_from(number).unwrap_or(u32::MAX);
         if let Some(place) = self.out.as_mut_slice().get_mut(place..place + 4) {
@@ -445,6 +469,16 @@ impl PartWriter<'_, '_> {
         self.field(name, value, default, part);
         let causes = &mut self.out.out.causes;
         *causes = earlier.max((*causes).min(Causes::Skipped));
+    }
+
+    /// Writes a field that is already encoded, with its mark.
+    #[cfg(feature = "persistence")]
+    pub(super) fn copy(&mut self, field: &super::value::Field<'_>) {
+        let start = self.value_offset(field.names);
+        self.write(field.names, |out| out.raw(field.value));
+        if field.is_set {
+            self.mark(start);
+        }
     }
 
     pub(super) fn purpose(&self) -> Purpose {
@@ -516,25 +550,41 @@ impl PartWriter<'_, '_> {
     }
 
     pub(crate) fn write(&mut self, name: &str, write: impl FnOnce(&mut NamedWriter<'_>)) {
-        if self
-            .out
-            .omitted
-            .is_some_and(|names| names.contains(present(name)))
-        {
-            return;
+        if let Some(field) = self.open_field(name) {
+            self.out.inside(write);
+            self.close_field(name, field);
+        }
+    }
+
+    /// Writes what precedes a field's value, unless the field is omitted. This is not compiled for each field.
+    fn open_field(&mut self, name: &str) -> Option<OpenField> {
+        let omitted = self.out.omitted;
+        if omitted.is_some_and(|names| names.contains(present(name))) {
+            return None;
         }
         self.count += 1;
         let is_comparison = matches!(self.purpose(), Purpose::Comparison(_));
         self.out
             .name(if is_comparison { compared(name) } else { name });
-        let length = self.out.leave();
-        let start = self.out.out.pos();
-        let had_failed = self.out.has_failed();
-        self.out.inside(write);
-        if self.out.has_failed() && !had_failed {
+        Some(OpenField {
+            length_at: self.out.leave(),
+            had_failed: self.out.has_failed(),
+        })
+    }
+
+    fn close_field(&mut self, name: &str, field: OpenField) {
+        if self.out.has_failed() && !field.had_failed {
             self.out.locate_refusal(name);
         }
-        let written = self.out.out.pos() - start;
-        self.out.fill(length, written);
+        let start = field.length_at + size_of::<u32>();
+        self.out.fill(field.length_at, self.out.out.pos() - start);
     }
+}
+
+/// A field whose value is being written.
+#[derive(Clone, Copy)]
+struct OpenField {
+    length_at: usize,
+    /// The writer had an error before this field.
+    had_failed: bool,
 }
