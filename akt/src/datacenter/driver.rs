@@ -100,6 +100,7 @@ impl Driver {
             }),
         );
         time::within(limits::DATACENTER_TIMEOUT, driver.first_contact()).await;
+        driver.links.has_tried_contact.send_replace(true);
         match driver.table().error {
             Some(error @ ControlPlaneError::Config(_)) => Err(error.to_string()),
             _ => Ok(driver),

@@ -269,7 +269,7 @@ impl GrainsBuilder {
             self.homes.insert(id, home);
             if kind.vtable.is_durable && kind.home_id.is_none() {
                 let reason = "its `home` function captures data, whose change akt could not notice; \
-                    pass that data to `home_with`";
+                    pass that data to `home_with`, and a function by its name instead of a pointer";
                 self.invalid = Some(GrainsError::InvalidKind { name, reason });
             }
             if self.cluster.remote().and_then(Remote::boundary).is_none() {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use akt::Node;
 use akt::datacenter::InMemory;
@@ -166,6 +166,26 @@ async fn new_datacenter_starts_no_grain_of_one_whose_store_is_down() {
     reaches(&us, "eu", 1).await;
     assert!(is_refused(&us, 5, CLAIMED).await);
     world.eu.0.heal();
+}
+
+#[tokio::test]
+async fn starting_host_refuses_no_grain_that_has_not_moved() {
+    let world = World::new();
+    let (_eu, old) = world.start().await;
+    let has_started = AtomicBool::new(false);
+    let deploy = async {
+        let new = join(world.us(NEW), &old).await;
+        has_started.store(true, Ordering::Relaxed);
+        new
+    };
+    let traffic = async {
+        while !has_started.load(Ordering::Relaxed) {
+            add(&old, unused_key()).await;
+            tokio::task::yield_now().await;
+        }
+    };
+    let (new, ()) = tokio::join!(deploy, traffic);
+    add(&new, unused_key()).await;
 }
 
 #[tokio::test]

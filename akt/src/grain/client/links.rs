@@ -5,6 +5,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use tokio::sync::watch;
+
 use super::{ClientTarget, HeldCalls, Leaving, Members};
 use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::{ActorPath, ActorRef, SendFault, TypedRef, WireProtocol};
@@ -26,6 +28,12 @@ pub(crate) struct Links {
     pub(super) homes: BTreeMap<KindId, Home>,
     /// Has an entry for each durable kind with a home that this node hosts.
     held: BTreeMap<KindId, Arc<HeldCalls>>,
+    /// Set once the start has reached the other datacenters, or has stopped waiting for them.
+    #[cfg_attr(
+        not(feature = "persistence"),
+        allow(dead_code, reason = "only durable grains wait for it")
+    )]
+    pub(crate) has_tried_contact: watch::Sender<bool>,
     #[cfg(feature = "datacenter")]
     pub(super) samples: super::homes::Samples,
 }
@@ -60,6 +68,7 @@ impl Links {
             others: others.collect(),
             homes,
             held,
+            has_tried_contact: watch::Sender::new(false),
             #[cfg(feature = "datacenter")]
             samples: super::homes::Samples::default(),
         });

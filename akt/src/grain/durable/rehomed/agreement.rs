@@ -24,7 +24,7 @@ use tokio::sync::watch;
 use super::{moved_grains, stored_row};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::join::{join_all, try_join_all};
-use crate::base::limits::{DATACENTER_TIMEOUT, STORE_RETRY};
+use crate::base::limits::{DATACENTER_TIMEOUT, STORE_RETRY, STORE_TIMEOUT};
 use crate::base::time;
 use crate::grain::client::Links;
 use crate::grain::durable::{DurableService, hosts};
@@ -32,7 +32,7 @@ use crate::grain::service::Service;
 use crate::persistence::data::StoredKind;
 use crate::persistence::data::schema::home_settings::HomeSettings;
 use crate::persistence::identity;
-use crate::persistence::store::{bounded, unavailable};
+use crate::persistence::store::unavailable;
 use crate::remote::{Permissions, Remote, Request};
 use crate::wire::KindId;
 
@@ -202,6 +202,15 @@ pub(in crate::grain::durable) fn serve(remote: &Remote, durable: &Arc<DurableSer
     });
 }
 
+async fn until_set(flag: &watch::Sender<bool>) -> Result<(), StoreError> {
+    let mut flag = flag.subscribe();
+    let is_set = async { flag.wait_for(|is_set| *is_set).await.is_ok() };
+    match time::within(STORE_TIMEOUT, is_set).await {
+        Some(true) => Ok(()),
+        _ => Err(unavailable("the node has not compared its homes yet")),
+    }
+}
+
 impl Agreement {
     /// Returns `None` unless this node is in a datacenter, and hosts the kind as a durable one.
     pub(in crate::grain::durable) fn of(durable: &DurableService, id: KindId) -> Option<Self> {
@@ -292,15 +301,10 @@ impl Agreement {
     }
 
     async fn until_recorded(&self) -> Result<(), StoreError> {
-        let Some(peers) = &self.peers else {
-            return Ok(());
-        };
-        let mut is_recorded = peers.is_recorded.subscribe();
-        bounded(async {
-            let waited = is_recorded.wait_for(|is_recorded| *is_recorded).await;
-            waited.map(drop).map_err(unavailable)
-        })
-        .await
+        match &self.peers {
+            Some(peers) => until_set(&peers.is_recorded).await,
+            None => Ok(()),
+        }
     }
 
     /// Records that all hosts have this node's function, and that a later scan has found no stranded grain.
@@ -312,6 +316,12 @@ impl Agreement {
         let change = |settings: &mut HomeSettings| {
             settings.set_hash(peers.hash);
             settings.is_settled = true;
+            // A canceled deploy of other settings has ended these agreements in the store, but not on this host.
+            for (datacenter, peer) in &peers.others {
+                if peer.standing() == Standing::Agrees {
+                    settings.others.insert(datacenter.to_string(), true);
+                }
+            }
         };
         self.change(peers.hash, &change).await
     }
@@ -396,6 +406,13 @@ impl Agreement {
         peer: &Peer,
         key: &Bytes,
     ) -> Result<(), StoreError> {
+        let other = self.links.members(datacenter);
+        let must_ask = matches!(peer.standing(), Standing::Untried | Standing::Differs);
+        // A starting node hosts grains before it dials the other datacenters.
+        if must_ask && other.usable().is_err() {
+            until_set(&self.links.has_tried_contact).await?;
+        }
+
         if peer.standing() == Standing::Untried {
             let _comparing = peer.comparing.lock().await;
             if peer.standing() == Standing::Untried {
@@ -406,7 +423,6 @@ impl Agreement {
             return Ok(());
         }
 
-        let other = self.links.members(datacenter);
         let mut members = other.usable().unwrap_or_default();
         // Beginning with the grain's owner there spreads the lookups over the hosts.
         let owner = other.route(self.id, key);
@@ -430,8 +446,9 @@ impl Agreement {
                 ),
             )),
             None => Err(unavailable(format!(
-                "the `home` function of `{kind}` has changed, and `{datacenter}` cannot confirm that it \
-                 does not have this grain"
+                "the `home` settings of `{kind}` may differ, and `{datacenter}` cannot confirm that it does \
+                 not have this grain (if it no longer hosts the kind, remove it from `trust`, or restart \
+                 each host once with AKT_ACCEPT_SCHEMA='{kind}')"
             ))),
         }
     }
