@@ -6,6 +6,7 @@ use std::task::Poll;
 
 use akt::stream::{ErrorKind, Source};
 use futures_util::{FutureExt, StreamExt};
+use tokio::sync::mpsc::UnboundedSender;
 
 use crate::stream::support::*;
 
@@ -74,6 +75,86 @@ fn woken_input_gets_its_turn_in_a_busy_merge() {
         [next(), next(), next(), next(), next()],
         [1, 100, 11, 2, 12]
     );
+}
+
+/// Returns sources that count their polls together, and a sender for each.
+fn counted_inputs(
+    count: u64,
+    polls: &Arc<AtomicUsize>,
+) -> (Vec<UnboundedSender<u64>>, Vec<Source<u64>>) {
+    let input = |_| {
+        let (sender, mut receiver) = tokio::sync::mpsc::unbounded_channel::<u64>();
+        let polls = Arc::clone(polls);
+        let elements = futures_util::stream::poll_fn(move |cx| {
+            polls.fetch_add(1, Ordering::Relaxed);
+            receiver.poll_recv(cx)
+        });
+        (sender, Source::from_stream(elements).boxed())
+    };
+    (0..count).map(input).unzip()
+}
+
+#[test]
+fn junction_polls_only_the_input_that_has_an_element() {
+    const INPUTS: u64 = 100;
+    const ELEMENTS: u64 = 3 * INPUTS;
+    type Junction = fn(Vec<Source<u64>>) -> Source<u64>;
+    fn last(rows: Source<Vec<u64>>) -> Source<u64> {
+        rows.map(|row| row.into_iter().max().unwrap()).boxed()
+    }
+    let junctions: [(&str, Junction, Vec<u64>); 4] = [
+        (
+            "merge_all",
+            |inputs| Source::merge_all(inputs),
+            Vec::from_iter(0..ELEMENTS),
+        ),
+        (
+            "merge_sequence",
+            |inputs| Source::merge_sequence(inputs, |n| *n),
+            Vec::from_iter(0..ELEMENTS),
+        ),
+        (
+            "merge_latest",
+            |inputs| last(Source::merge_latest(inputs)),
+            Vec::from_iter(INPUTS - 1..ELEMENTS),
+        ),
+        (
+            "zip_all",
+            |inputs| last(Source::zip_all(inputs)),
+            vec![99, 199, 299],
+        ),
+    ];
+    for (name, junction, expected) in junctions {
+        let polls = Arc::new(AtomicUsize::new(0));
+        let (senders, inputs) = counted_inputs(INPUTS, &polls);
+        let mut output = junction(inputs);
+        let mut found = Vec::new();
+        for (element, sender) in (0..ELEMENTS).zip(senders.iter().cycle()) {
+            sender.send(element).unwrap();
+            while let Some(next) = output.next().now_or_never() {
+                found.push(next.unwrap().unwrap());
+            }
+        }
+        assert_eq!(found, expected, "{name}");
+        // An input is polled at the start, for each of its elements, and after each.
+        let polls = polls.load(Ordering::Relaxed) as u64;
+        assert!(polls <= INPUTS + 2 * ELEMENTS, "{name}: {polls} polls");
+    }
+}
+
+#[test]
+fn merge_sequence_reads_each_number_once() {
+    check(async |kit| {
+        let reads = Arc::new(AtomicUsize::new(0));
+        let counter = Arc::clone(&reads);
+        let inputs = (0..100).map(|first| of((first..10_000).step_by(100)));
+        let merged = Source::merge_sequence(inputs, move |n| {
+            counter.fetch_add(1, Ordering::Relaxed);
+            *n
+        });
+        assert_eq!(all(&kit, merged).await, Vec::from_iter(0..10_000));
+        assert_eq!(reads.load(Ordering::Relaxed), 10_000);
+    });
 }
 
 #[test]

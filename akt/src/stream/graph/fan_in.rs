@@ -1,5 +1,7 @@
 //! Junctions with several inputs and one output. They need no task or queue.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::task::{Context, Poll, ready};
 
 use futures_util::StreamExt;
@@ -9,6 +11,7 @@ use tokio::task::coop;
 use crate::stream::engine::operator::Next;
 use crate::stream::error::{Error, ErrorKind};
 use crate::stream::graph::merge::Merge;
+use crate::stream::graph::requested::RequestedInputs;
 use crate::stream::source::{Elements, Links, Source};
 
 impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
@@ -111,12 +114,12 @@ impl<T: Send + 'static, S: Elements<T>> Source<T, S> {
         sources: impl IntoIterator<Item = Self>,
         number: impl Fn(&T) -> u64 + Send + 'static,
     ) -> Source<T> {
-        in_sequence(sources.into_iter().map(Peeked::new).collect(), number)
+        in_sequence(sources.into_iter().map(Self::boxed).collect(), number)
     }
 
     /// Emits one element of every source at a time. Ends when any ends, or if there are none.
     pub fn zip_all(sources: impl IntoIterator<Item = Self>) -> Source<Vec<T>> {
-        zipped(sources.into_iter().map(Peeked::new).collect())
+        zipped(sources.into_iter().map(Self::boxed).collect())
     }
 }
 
@@ -140,6 +143,7 @@ fn weighted<T: Send + 'static>(inputs: Vec<(usize, Source<T>)>) -> Source<T> {
 
 fn latest<T: Clone + Send + 'static>(inputs: Vec<Source<T>>) -> Source<Vec<T>> {
     let mut latest: Vec<Option<T>> = vec![None; inputs.len()];
+    let mut missing = inputs.len();
     // `None` marks the end of an input.
     let events = inputs.into_iter().enumerate().map(|(index, input)| {
         let elements = input.map(move |element| (index, Some(element)));
@@ -151,11 +155,14 @@ fn latest<T: Clone + Send + 'static>(inputs: Vec<Source<T>>) -> Source<Vec<T>> {
     junction(events.links.clone(), move |cx| {
         while let Some((index, element)) = ready!(events.poll_next_unpin(cx)?) {
             match (latest.get_mut(index), element) {
-                (Some(slot), Some(element)) => *slot = Some(element),
+                (Some(slot), Some(element)) => {
+                    missing -= usize::from(slot.replace(element).is_none())
+                }
                 (Some(None), None) => break,
                 _ => continue,
             }
-            if let Some(row) = latest.iter().cloned().collect::<Option<Vec<T>>>() {
+            if missing == 0 {
+                let row = latest.iter().flatten().cloned().collect();
                 return Poll::Ready(Some(Ok(row)));
             }
         }
@@ -164,54 +171,60 @@ fn latest<T: Clone + Send + 'static>(inputs: Vec<Source<T>>) -> Source<Vec<T>> {
 }
 
 fn in_sequence<T: Send + 'static>(
-    mut inputs: Vec<Peeked<T>>,
+    inputs: Vec<Source<T>>,
     number: impl Fn(&T) -> u64 + Send + 'static,
 ) -> Source<T> {
+    let links = joined(&inputs);
+    let mut heads: Vec<Option<T>> = inputs.iter().map(|_| None).collect();
+    // The sequence number of each head, with the index of its input.
+    let mut numbers = BinaryHeap::new();
+    let mut inputs = RequestedInputs::new(inputs);
     let mut expected = 0;
-    junction(
-        joined(inputs.iter().map(|input| &input.source)),
-        move |cx| {
-            let mut waiting = false;
-            for input in &mut inputs {
-                waiting |= input.fill(cx)? && input.head.is_none();
+    junction(links, move |cx| {
+        inputs.take_wakeups();
+        while let Some((index, element)) = inputs.next_arrival()? {
+            if let (Some(head), Some(element)) = (heads.get_mut(index), element) {
+                numbers.push(Reverse((number(&element), index)));
+                *head = Some(element);
             }
-            let heads = inputs
-                .iter_mut()
-                .filter_map(|input| Some((number(input.head.as_ref()?), input)));
-            match heads.min_by_key(|(found, _)| *found) {
-                Some((found, input)) if found == expected => {
-                    expected += 1;
-                    Poll::Ready(input.head.take().map(Ok))
-                }
-                Some((found, _)) if found < expected || !waiting => Poll::Ready(Some(Err(
-                    ErrorKind::OutOfSequence { expected, found }.into(),
-                ))),
-                _ if waiting => Poll::Pending,
-                _ => Poll::Ready(None),
+        }
+
+        match numbers.peek().copied() {
+            Some(Reverse((found, index))) if found == expected => {
+                expected += 1;
+                numbers.pop();
+                inputs.request(index);
+                Poll::Ready(heads.get_mut(index).and_then(Option::take).map(Ok))
             }
-        },
-    )
+            Some(Reverse((found, _))) if found < expected || !inputs.is_waiting() => Poll::Ready(
+                Some(Err(ErrorKind::OutOfSequence { expected, found }.into())),
+            ),
+            _ if inputs.is_waiting() => inputs.wait(cx),
+            _ => Poll::Ready(None),
+        }
+    })
 }
 
-fn zipped<T: Send + 'static>(mut inputs: Vec<Peeked<T>>) -> Source<Vec<T>> {
-    junction(
-        joined(inputs.iter().map(|input| &input.source)),
-        move |cx| {
-            for input in &mut inputs {
-                if !input.fill(cx)? {
-                    return Poll::Ready(None);
-                }
+fn zipped<T: Send + 'static>(inputs: Vec<Source<T>>) -> Source<Vec<T>> {
+    let links = joined(&inputs);
+    let mut heads: Vec<Option<T>> = inputs.iter().map(|_| None).collect();
+    let mut inputs = RequestedInputs::new(inputs);
+    junction(links, move |cx| {
+        inputs.take_wakeups();
+        while let Some((index, element)) = inputs.next_arrival()? {
+            match (heads.get_mut(index), element) {
+                (Some(head), Some(element)) => *head = Some(element),
+                _ => return Poll::Ready(None),
             }
-            if inputs.iter().any(|input| input.head.is_none()) {
-                return Poll::Pending;
-            }
-            let row: Vec<_> = inputs
-                .iter_mut()
-                .filter_map(|input| input.head.take())
-                .collect();
-            Poll::Ready((!row.is_empty()).then_some(Ok(row)))
-        },
-    )
+        }
+        if inputs.is_waiting() {
+            return inputs.wait(cx);
+        }
+
+        (0..heads.len()).for_each(|index| inputs.request(index));
+        let row: Vec<_> = heads.iter_mut().filter_map(Option::take).collect();
+        Poll::Ready((!row.is_empty()).then_some(Ok(row)))
+    })
 }
 
 /// An input and its next element.

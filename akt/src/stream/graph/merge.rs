@@ -5,14 +5,13 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll, Wake, Waker};
+use std::task::{Context, Poll, Waker};
 
 use futures_util::StreamExt;
-use parking_lot::Mutex;
 use tokio::task::coop;
 
 use crate::stream::engine::operator::Next;
+use crate::stream::graph::wakeups::Wakeups;
 use crate::stream::source::Source;
 
 pub(super) struct Merge<T> {
@@ -34,74 +33,13 @@ struct Input<T> {
     waker: Waker,
 }
 
-#[derive(Default)]
-struct Wakeups {
-    /// Lets a poll skip the lock. It changes only under the lock.
-    has_woken: AtomicBool,
-    state: Mutex<Woken>,
-}
-
-#[derive(Default)]
-struct Woken {
-    inputs: BTreeSet<usize>,
-    /// The waker of the merge, while that is pending.
-    task: Option<Waker>,
-}
-
-struct InputWaker {
-    index: usize,
-    wakeups: Arc<Wakeups>,
-}
-
-impl Wake for InputWaker {
-    fn wake(self: Arc<Self>) {
-        self.wake_by_ref();
-    }
-
-    fn wake_by_ref(self: &Arc<Self>) {
-        let mut woken = self.wakeups.state.lock();
-        woken.inputs.insert(self.index);
-        self.wakeups.has_woken.store(true, Ordering::Relaxed);
-        let task = woken.task.take();
-        drop(woken);
-        if let Some(task) = task {
-            task.wake();
-        }
-    }
-}
-
-impl Wakeups {
-    /// Moves the inputs that were woken to `ready`.
-    fn take(&self, ready: &mut BTreeSet<usize>) {
-        if self.has_woken.load(Ordering::Relaxed) {
-            let mut woken = self.state.lock();
-            self.has_woken.store(false, Ordering::Relaxed);
-            ready.extend(std::mem::take(&mut woken.inputs));
-        }
-    }
-
-    /// Wakes the task when an input is woken, or at once if one has been since the last `take`.
-    fn register(&self, task: &Waker) {
-        let mut woken = self.state.lock();
-        if woken.inputs.is_empty() {
-            let earlier = woken.task.replace(task.clone());
-            drop(woken);
-            drop(earlier);
-        } else {
-            drop(woken);
-            task.wake_by_ref();
-        }
-    }
-}
-
 impl<T: Send + 'static> Merge<T> {
     /// Takes each source with its weight.
     pub(super) fn new(sources: Vec<(usize, Source<T>)>) -> Self {
         let wakeups = Arc::<Wakeups>::default();
         let mut inputs = Vec::with_capacity(sources.len());
         for (index, (weight, source)) in sources.into_iter().enumerate() {
-            let wakeups = Arc::clone(&wakeups);
-            let waker = Waker::from(Arc::new(InputWaker { index, wakeups }));
+            let waker = wakeups.waker(index);
             inputs.push(Some(Input {
                 source,
                 weight,

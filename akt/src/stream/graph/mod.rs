@@ -5,4 +5,6 @@ mod fan_in;
 mod fan_out;
 mod groups;
 mod merge;
+mod requested;
 mod substreams;
+mod wakeups;
