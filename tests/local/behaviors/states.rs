@@ -1,6 +1,8 @@
 //! The state stack, and stash overflow.
 
-use akt::actor::DeadLetterReason;
+use std::time::Duration;
+
+use akt::actor::{DeadLetterReason, MessageContext};
 use akt::prelude::*;
 use akt_tests::support::{Log, on_every_runtime, soon};
 
@@ -118,6 +120,13 @@ impl Lock {
         ctx.become_(LockState::Held);
     }
 
+    #[handler(in = Free)]
+    pub fn acquire_for_tenant(&mut self, ctx: &mut Ctx<Self>) {
+        let context = MessageContext::current().unwrap();
+        self.log.add(context.get("tenant").unwrap());
+        ctx.become_(LockState::Held);
+    }
+
     #[handler]
     pub fn release(&mut self, ctx: &mut Ctx<Self>) {
         ctx.become_(LockState::Free);
@@ -142,5 +151,44 @@ fn messages_that_are_stashed_again_keep_their_order() {
         }
         let expected: Vec<_> = (0..20).map(|owner| owner.to_string()).collect();
         assert_eq!(log.all(), expected);
+    });
+}
+
+#[test]
+fn messages_that_are_stashed_again_keep_their_contexts() {
+    on_every_runtime(|system| async move {
+        let log = Log::default();
+        let lock = system.spawn(Lock { log: log.clone() }).await.unwrap();
+        let tenants = ["a", "b", "c"];
+        for tenant in tenants {
+            let context = MessageContext::new().with("tenant", tenant);
+            context.enter(|| lock.acquire_for_tenant().tell().unwrap());
+        }
+        for left in [2, 1, 0] {
+            lock.release().tell().unwrap();
+            assert_eq!(soon(lock.waiting()).await, Ok(left));
+        }
+        assert_eq!(log.all(), tenants);
+    });
+}
+
+#[test]
+fn state_change_drops_only_the_expired_messages_from_the_stash() {
+    akt::testkit::run(async |kit| {
+        let log = Log::default();
+        let lock = kit.system().spawn(Lock { log: log.clone() }).await.unwrap();
+        for (owner, seconds) in [(0, 60), (1, 60), (2, 1), (3, 60), (4, 1)] {
+            let call = lock.acquire(owner).expires_in(Duration::from_secs(seconds));
+            call.tell().unwrap();
+        }
+        lock.release().tell().unwrap();
+        assert_eq!(lock.waiting().await, Ok(4));
+
+        kit.time().advance(Duration::from_secs(2)).await;
+        for left in [1, 0] {
+            lock.release().tell().unwrap();
+            assert_eq!(lock.waiting().await, Ok(left));
+        }
+        assert_eq!(log.all(), ["0", "1", "3"]);
     });
 }

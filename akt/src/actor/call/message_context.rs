@@ -218,7 +218,6 @@ impl MessageContext {
         self.inner.sequence
     }
 
-    #[cfg(feature = "remote")]
     pub(crate) fn expiry(&self) -> Option<Instant> {
         self.expiry
     }

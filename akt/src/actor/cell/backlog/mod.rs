@@ -14,7 +14,8 @@
 //! the inside of a message, and runs no user code.
 //!
 //! A state change makes all of `WrongState` ready. If the actor changes its state again before it has
-//! handled them, and the rest can only wait, they [return at once](Backlog::defer_ready).
+//! handled them, and the rest can only wait, they [return at once](Backlog::defer_ready). A message's
+//! [`Trigger`] says when it can do more than wait.
 //!
 //! `Stashed` and `WrongState` share the stash limit. Other messages from the mailbox keep their
 //! permits, so the mailbox's capacity, if any, bounds them. A deferred reminder or durable send is
@@ -25,13 +26,16 @@ mod origin;
 mod queue;
 #[cfg(test)]
 mod tests;
+mod trigger;
 
 use std::collections::{BTreeSet, VecDeque};
 
 use super::message::AnyMessage;
-use queue::{ALL_STATES, Queue};
+use crate::base::time::Instant;
+use queue::Queue;
 
 pub(super) use origin::{Deferred, Origin, Position};
+pub(super) use trigger::Trigger;
 
 /// Why a message is in the backlog.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -152,17 +156,20 @@ impl<M> Backlog<M> {
             !message.origin.position.is_new(),
             "a deferred message has a position"
         );
-        self.queue_mut(reason).push(message, ALL_STATES);
+        self.queue_mut(reason).push(message, Trigger::ALWAYS);
     }
 
-    /// Defers a message for [`Reason::WrongState`] whose delivery has no effect except in `states`, which is a mask.
-    pub(super) fn defer_until(&mut self, message: Deferred<M>, states: u64) {
-        self.wrong_state.push(message, states);
+    /// Defers a message for [`Reason::WrongState`] whose delivery has no effect unless `trigger` applies.
+    pub(super) fn defer_until(&mut self, message: Deferred<M>, trigger: Trigger) {
+        self.wrong_state.push(message, trigger);
     }
 
-    /// Returns `true` if the next messages are ready ones that all wait for other states than `state`.
-    pub(super) fn can_defer_ready(&self, state: u8) -> bool {
-        self.ready.waits_in(state) && !self.has(Reason::BehindExclusive)
+    /// Returns `true` if the next messages are ready ones that all wait for other states than `state`, and
+    /// have not expired.
+    pub(super) fn can_defer_ready(&self, state: u8, now: impl FnOnce() -> Instant) -> bool {
+        let trigger = self.ready.trigger();
+        trigger.is_some_and(|trigger| !trigger.applies(state, now))
+            && !self.has(Reason::BehindExclusive)
     }
 
     /// Has the effect of delivering those messages. Returns `false`, and moves none, if the stash would exceed `limit`.
@@ -187,7 +194,7 @@ impl<M> Backlog<M> {
         let Some(oldest) = self.stashed.pop() else {
             return false;
         };
-        self.ready.push(oldest, ALL_STATES);
+        self.ready.push(oldest, Trigger::ALWAYS);
         true
     }
 

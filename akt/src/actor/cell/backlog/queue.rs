@@ -2,100 +2,148 @@
 
 use std::collections::VecDeque;
 
-use super::{Deferred, Position};
+use super::{Deferred, Position, Trigger};
 
 /// The capacity that a queue keeps after a burst.
 const KEPT: usize = 64;
 
 /// Deferred messages, sorted by position. Those with the same position stay in the order of arrival.
 pub(super) struct Queue<M> {
-    messages: VecDeque<Deferred<M>>,
-    /// A mask of behavior states. In any other state, delivering the messages would only defer them again.
-    states: u64,
+    entries: VecDeque<Entry<M>>,
 }
 
-pub(super) const ALL_STATES: u64 = u64::MAX;
+struct Entry<M> {
+    kept: Deferred<M>,
+    /// It applies whenever the trigger of this message or of a later one does, so the first entry's covers the queue.
+    trigger: Trigger,
+}
+
+impl<M> Entry<M> {
+    fn position(&self) -> Position {
+        self.kept.origin.position
+    }
+}
 
 impl<M> Default for Queue<M> {
     fn default() -> Self {
         Self {
-            messages: VecDeque::new(),
-            states: 0,
+            entries: VecDeque::new(),
         }
     }
 }
 
 impl<M> Queue<M> {
     pub(super) fn len(&self) -> usize {
-        self.messages.len()
+        self.entries.len()
     }
 
     pub(super) fn first_position(&self) -> Option<Position> {
-        self.messages.front().map(|entry| entry.origin.position)
+        self.entries.front().map(Entry::position)
     }
 
     pub(super) fn positions(&self) -> impl Iterator<Item = Position> {
-        self.messages.iter().map(|entry| entry.origin.position)
+        self.entries.iter().map(Entry::position)
     }
 
     pub(super) fn messages_mut(&mut self) -> impl Iterator<Item = &mut M> {
-        self.messages.iter_mut().map(|entry| &mut entry.message)
+        self.entries.iter_mut().map(|entry| &mut entry.kept.message)
     }
 
     pub(super) fn origins_mut(&mut self) -> impl Iterator<Item = &mut super::Origin> {
-        self.messages.iter_mut().map(|entry| &mut entry.origin)
+        self.entries.iter_mut().map(|entry| &mut entry.kept.origin)
     }
 
-    /// Returns `true` if there are messages, and all of them are known to wait for other behavior states.
-    pub(super) fn waits_in(&self, state: u8) -> bool {
-        !self.messages.is_empty() && (self.states >> state) & 1 == 0
+    /// Returns a trigger that applies whenever that of any message does, or `None` if there are no messages.
+    pub(super) fn trigger(&self) -> Option<Trigger> {
+        self.entries.front().map(|entry| entry.trigger)
     }
 
-    /// Inserts a message, usually at the back. It must be delivered in each of `states`.
-    pub(super) fn push(&mut self, kept: Deferred<M>, states: u64) {
-        if self.messages.is_empty() {
-            self.states = 0;
-        }
-        self.states |= states;
+    /// Inserts a message, usually at the back.
+    pub(super) fn push(&mut self, kept: Deferred<M>, trigger: Trigger) {
         let position = kept.origin.position;
         let at = self
-            .messages
-            .partition_point(|other| other.origin.position <= position);
-        self.messages.insert(at, kept);
+            .entries
+            .partition_point(|other| other.position() <= position);
+        self.insert(at, Entry { kept, trigger });
+    }
+
+    fn insert(&mut self, at: usize, mut entry: Entry<M>) {
+        if let Some(next) = self.entries.get(at) {
+            entry.trigger = entry.trigger.or(next.trigger);
+        }
+        for earlier in self.entries.range_mut(..at).rev() {
+            let trigger = earlier.trigger.or(entry.trigger);
+            // The entries before it cover its trigger already.
+            if trigger == earlier.trigger {
+                break;
+            }
+            earlier.trigger = trigger;
+        }
+        self.entries.insert(at, entry);
     }
 
     pub(super) fn pop(&mut self) -> Option<Deferred<M>> {
-        if self.messages.capacity() > KEPT && self.messages.len() < self.messages.capacity() / 8 {
-            self.messages.shrink_to(KEPT.max(2 * self.messages.len()));
+        if self.entries.capacity() > KEPT && self.entries.len() < self.entries.capacity() / 8 {
+            self.entries.shrink_to(KEPT.max(2 * self.entries.len()));
         }
-        self.messages.pop_front()
+        self.entries.pop_front().map(|entry| entry.kept)
     }
 
+    /// Adds the messages of `other`. Unless the two queues interleave, it moves only those of the shorter one.
     pub(super) fn merge(&mut self, mut other: Self) {
-        if self.messages.is_empty() {
-            *self = other;
-        } else if !other.messages.is_empty() {
-            self.states |= other.states;
-            self.messages.append(&mut other.messages);
-            // The sort merges two sorted runs in linear time.
-            let all = self.messages.make_contiguous();
-            all.sort_by_key(|entry| entry.origin.position);
+        if other.entries.is_empty() {
+            return;
+        }
+        if other.precedes(self) {
+            std::mem::swap(self, &mut other);
+        }
+        if !self.precedes(&other) {
+            self.interleave(other);
+        } else if self.len() < other.len() {
+            let older = std::mem::replace(self, other);
+            older
+                .entries
+                .into_iter()
+                .rev()
+                .for_each(|entry| self.insert(0, entry));
+        } else {
+            other
+                .entries
+                .into_iter()
+                .for_each(|entry| self.insert(self.len(), entry));
+        }
+    }
+
+    /// Returns `true` if every message is older than all those of `other`.
+    fn precedes(&self, other: &Self) -> bool {
+        let last = self.entries.back().map(Entry::position);
+        last.zip(other.first_position())
+            .is_none_or(|(last, first)| last < first)
+    }
+
+    fn interleave(&mut self, mut other: Self) {
+        self.entries.append(&mut other.entries);
+        // The sort merges two sorted runs in linear time.
+        let all = self.entries.make_contiguous();
+        all.sort_by_key(Entry::position);
+
+        let mut later: Option<Trigger> = None;
+        for entry in all.iter_mut().rev() {
+            entry.trigger = later.map_or(entry.trigger, |later| later.or(entry.trigger));
+            later = Some(entry.trigger);
         }
     }
 
     /// Removes and returns the selected messages.
-    pub(super) fn extract(&mut self, selects: impl FnMut(&Deferred<M>) -> bool) -> Self {
-        let (selected, rest) = std::mem::take(&mut self.messages)
+    pub(super) fn extract(&mut self, mut selects: impl FnMut(&Deferred<M>) -> bool) -> Self {
+        let (selected, rest) = std::mem::take(&mut self.entries)
             .into_iter()
-            .partition(selects);
-        self.messages = rest;
-        Self {
-            messages: selected,
-            states: self.states,
-        }
+            .partition(|entry| selects(&entry.kept));
+        self.entries = rest;
+        Self { entries: selected }
     }
 
     pub(super) fn into_messages(self) -> VecDeque<Deferred<M>> {
-        self.messages
+        self.entries.into_iter().map(|entry| entry.kept).collect()
     }
 }

@@ -1,7 +1,10 @@
 //! Compares the backlog with a plain list under random operations.
 
-use super::{Backlog, Deferred, Position, Reason};
+use std::time::Duration;
+
+use super::{Backlog, Deferred, Position, Reason, Trigger};
 use crate::base::rng::Rng;
+use crate::base::time::now;
 
 const REASONS: [Reason; 7] = [
     Reason::Ready,
@@ -150,11 +153,16 @@ fn message_does_not_overtake_an_older_one() {
 const OPEN: u8 = 0;
 const CLOSED: u8 = 1;
 
+const WHEN_OPEN: Trigger = Trigger {
+    states: 1 << OPEN,
+    expiry: None,
+};
+
 /// Returns a backlog whose messages waited for `OPEN`, and were made ready by a state change.
 fn released(count: u64) -> Backlog<u64> {
     let mut backlog = Backlog::default();
     for id in 1..=count {
-        backlog.defer_until(message(id), 1 << OPEN);
+        backlog.defer_until(message(id), WHEN_OPEN);
     }
     backlog.release(Reason::WrongState);
     backlog
@@ -164,9 +172,9 @@ fn released(count: u64) -> Backlog<u64> {
 fn lock_takes_each_waiting_message_out_once() {
     let mut backlog = released(100);
     for id in 1..100 {
-        assert!(!backlog.can_defer_ready(OPEN));
+        assert!(!backlog.can_defer_ready(OPEN, now));
         assert_eq!(ids(backlog.next(false)), [id]);
-        assert!(backlog.can_defer_ready(CLOSED) && backlog.defer_ready(100));
+        assert!(backlog.can_defer_ready(CLOSED, now) && backlog.defer_ready(100));
         assert!(backlog.next(false).is_none());
         backlog.release(Reason::WrongState);
     }
@@ -184,9 +192,73 @@ fn ready_messages_are_delivered_if_one_may_do_more_than_wait() {
         backlog.defer(message(3), reason);
         backlog.release(Reason::Stashed);
         backlog.release(Reason::WrongState);
-        assert!(!backlog.can_defer_ready(CLOSED), "{reason:?}");
+        assert!(!backlog.can_defer_ready(CLOSED, now), "{reason:?}");
     }
     let mut backlog = released(2);
     assert!(!backlog.defer_ready(1), "the stash would overflow");
     assert_eq!(backlog.count(Reason::Ready), 2);
+}
+
+#[test]
+fn only_the_expired_messages_are_taken_out() {
+    let start = now();
+    let after = |seconds| start + Duration::from_secs(seconds);
+    let mut backlog = Backlog::default();
+    for id in 1..=100 {
+        let expiry = Some(after(id));
+        backlog.defer_until(
+            message(id),
+            Trigger {
+                expiry,
+                ..WHEN_OPEN
+            },
+        );
+    }
+    for id in 1..100 {
+        backlog.release(Reason::WrongState);
+        assert!(!backlog.can_defer_ready(CLOSED, || after(id)));
+        assert_eq!(ids(backlog.next(false)), [id]);
+        assert!(backlog.can_defer_ready(CLOSED, || after(id)) && backlog.defer_ready(100));
+    }
+}
+
+#[test]
+fn no_message_returns_to_the_stash_while_its_trigger_applies() {
+    let start = now();
+    let after = |seconds| start + Duration::from_secs(seconds);
+    // Each message has one of four states, and every third expires.
+    let trigger = |id: u64| Trigger {
+        states: 1 << (id * id / 7 % 4),
+        expiry: id.is_multiple_of(3).then(|| after(id * 7 % 10)),
+    };
+    let mut returns = 0;
+    for seed in 0..50 {
+        let mut rng = Rng::seeded(seed);
+        let mut backlog = Backlog::default();
+        for new_id in 1..100 {
+            match (rng.next_u64() >> 32) % 8 {
+                0 => backlog.defer_until(message(new_id), trigger(new_id)),
+                1 => backlog.defer(message(new_id), Reason::Ready),
+                2 | 3 => _ = backlog.release(Reason::WrongState),
+                4 | 5 => _ = backlog.next(false),
+                _ => {
+                    if let Some(kept) = backlog.next(false) {
+                        let id = kept.message;
+                        backlog.defer_until(kept, trigger(id));
+                    }
+                }
+            }
+            for (state, time) in (0..4).zip([0, 3, 6, 9].map(after)) {
+                if backlog.can_defer_ready(state, || time) {
+                    returns += 1;
+                    let mut ready = backlog.ids(Reason::Ready);
+                    assert!(
+                        !ready.any(|id| trigger(id).applies(state, || time)),
+                        "seed {seed}"
+                    );
+                }
+            }
+        }
+    }
+    assert!(returns > 0);
 }

@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 use super::Parts;
 use super::message::AnyMessage;
-use crate::actor::cell::backlog::{Backlog, Deferred, Origin, Position, Reason};
+use crate::actor::cell::backlog::{Backlog, Deferred, Origin, Position, Reason, Trigger};
 use crate::actor::cell::deadlock::request::Open;
 use crate::actor::cell::pending::timers::Timers;
 use crate::actor::cell::raw::Lent;
@@ -32,6 +32,7 @@ use crate::actor::options::{HandlerOptions, WrongStatePolicy};
 use crate::actor::reply::refused;
 use crate::base::numbered::Numbered;
 use crate::base::panic::contain;
+use crate::base::time;
 use crate::dispatch::TimerId;
 use crate::dispatch::task::TaskHandle;
 
@@ -319,14 +320,10 @@ impl Turn<'_> {
         let reason = match options.otherwise {
             WrongStatePolicy::Stash => {
                 let limit = self.stash_limit();
-                let only_waits = self.only_waits_for_state(&mut kept);
+                let trigger = self.trigger_of(&mut kept, options);
                 let work = self.extras().work.get_or_insert_default();
                 if work.backlog.in_stash() < limit {
-                    if only_waits {
-                        work.backlog.defer_until(kept, options.states);
-                    } else {
-                        work.backlog.defer(kept, Reason::WrongState);
-                    }
+                    work.backlog.defer_until(kept, trigger);
                     let stashed = work.backlog.in_stash();
                     self.base().set_stashed(stashed);
                     return;
@@ -352,14 +349,25 @@ impl Turn<'_> {
         }
     }
 
-    /// Returns `true` if delivering a message in a wrong state would do nothing but stash it again. A delivery
-    /// also drops a tick whose timer was canceled and a message whose context has expired, and may involve the gate.
-    fn only_waits_for_state(&mut self, kept: &mut Deferred) -> bool {
-        if let Some(context) = kept.message.take_context() {
-            kept.message.set_context(context);
-            return false;
+    /// Returns when delivering a message from the stash would do more than stash it again.
+    fn trigger_of(&mut self, kept: &mut Deferred, options: HandlerOptions) -> Trigger {
+        // In any state, a delivery drops a tick whose timer was canceled, and may involve the gate.
+        if kept.origin.timer != 0 || self.vtable().is_durable() {
+            return Trigger::ALWAYS;
         }
-        kept.origin.timer == 0 && !self.vtable().is_durable()
+        let mut trigger = Trigger {
+            states: options.states,
+            expiry: None,
+        };
+        if let Some(context) = kept.message.take_context() {
+            trigger.expiry = context.expiry();
+            // It also drops a call whose client has left, and tells a shutdown that a tick caused the work.
+            if context.requester().is_some() || context.is_of_tick() {
+                trigger = Trigger::ALWAYS;
+            }
+            kept.message.set_context(context);
+        }
+        trigger
     }
 
     /// Stashes all ready messages at once if each would be stashed again, and returns `true` if it did.
@@ -367,7 +375,7 @@ impl Turn<'_> {
         let state = self.engine().state;
         let can_defer = self
             .work_if_any()
-            .is_some_and(|work| work.backlog.can_defer_ready(state));
+            .is_some_and(|work| work.backlog.can_defer_ready(state, time::now));
         if !can_defer || self.expects_refused() {
             return false;
         }
