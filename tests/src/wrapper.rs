@@ -12,6 +12,14 @@ pub trait Hooks: Send + Sync + 'static {
         Box::pin(async { Ok(()) })
     }
 
+    /// Runs after each operation that has succeeded. An error takes the place of its reply.
+    ///
+    /// # Errors
+    /// The default does not fail.
+    fn after(&self, _operation: &'static str) -> Result<(), akt::persistence::StoreError> {
+        Ok(())
+    }
+
     /// Replaces [`Store::profile`].
     fn profile(&self, inner: &dyn Store) -> StoreProfile {
         inner.profile()
@@ -70,7 +78,9 @@ impl Wrapper {
     ) -> StoreFuture<'a, T> {
         Box::pin(async move {
             self.hooks.before(name, size).await?;
-            operation(&*self.inner).await
+            let reply = operation(&*self.inner).await?;
+            self.hooks.after(name)?;
+            Ok(reply)
         })
     }
 }

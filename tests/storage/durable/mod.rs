@@ -42,6 +42,7 @@ mod key_age;
 mod keys;
 mod locks;
 mod lost_keys;
+mod lost_replies;
 mod mailboxes;
 mod memory;
 mod migration;

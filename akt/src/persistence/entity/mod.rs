@@ -30,7 +30,8 @@
 //! - The first write of an entity that had no row (`create_row`), and a lease holder that takes the
 //!   epoch back (`write_as_owner`). Both continue only if the sequence is unchanged.
 //! - A transaction whose outcome is unknown (`find_outcome`). It continues only if the row holds its
-//!   own write, identified by a random ID, and nothing else has loaded or written it since.
+//!   own write, identified by a random ID, nothing else has written it since, and its own loads
+//!   can account for the epoch.
 //!
 //! A step that writes nothing does not reach the store. So unless the node can
 //! [rule out a second owner](super::journal::sharing), a grain checks its epoch before it handles a message.

@@ -439,9 +439,16 @@ impl Core {
     }
 
     /// Judges the oldest part's marked write by a load, which has raised the epoch and so fenced it.
-    pub(crate) fn find_outcome(&mut self, row: &Activation, summary: Option<&Bytes>) -> Found {
+    /// That was the last of the part's `loads`, and the others have lost their replies.
+    pub(crate) fn find_outcome(
+        &mut self,
+        row: &Activation,
+        summary: Option<&Bytes>,
+        loads: u64,
+    ) -> Found {
         // The activation continues only if nothing else has been written or loaded since.
-        let is_only_load = self.row.precedes(row);
+        let is_only_load =
+            self.row.is_within_loads(row, loads) && !self.row.is_within_loads(row, 0);
         let found = match self.row.writes_until(row) {
             Some(0) if is_only_load => Found::Fenced,
             Some(0) => return Found::Superseded,

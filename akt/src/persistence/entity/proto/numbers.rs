@@ -15,10 +15,6 @@ impl Epoch {
     pub(crate) fn get(self) -> u64 {
         self.0
     }
-
-    pub(crate) fn next(self) -> Self {
-        Self(self.0 + 1)
-    }
 }
 
 /// Counts the committed writes.

@@ -44,9 +44,10 @@ impl Row {
         stored.sequence.checked_sub(self.sequence.get())
     }
 
-    /// Returns `true` if `stored` is the result of the first load since this activation's last.
-    pub(super) fn precedes(self, stored: &Activation) -> bool {
-        Epoch::new(stored.epoch) == self.epoch.next()
+    /// Returns `true` if at most `loads` loads lie between this activation's epoch and that of `stored`.
+    pub(crate) fn is_within_loads(self, stored: &Activation, loads: u64) -> bool {
+        let raises = stored.epoch.checked_sub(self.epoch.get());
+        raises.is_some_and(|raises| raises <= loads)
     }
 
     /// Returns `true` if `page` shows the row as this activation has had it since `earlier`.

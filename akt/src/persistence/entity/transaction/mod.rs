@@ -5,7 +5,7 @@
 //!
 //! No part is logged before the commit, so an entity that does not learn the outcome raises its epoch
 //! and [reads its row](Part::find_outcome). It then either sees the commit, or has made it impossible
-//! for every participant. An activation with memory repeats that read until the store returns.
+//! for every participant. An activation with memory repeats that load until the store replies.
 
 pub(super) mod join;
 mod part;

@@ -8,6 +8,7 @@
 
 use std::mem::take;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -31,19 +32,22 @@ pub(crate) fn conflict() -> StoreError {
 
 /// Loads the row and so raises its epoch, after which a write in flight can no longer be applied.
 /// Returns `None` if the row is gone, or if the entity may have a new owner, which a former one must not fence.
-async fn fence(entity: &Entity) -> Result<Option<Loaded>, StoreError> {
-    // A load that loses its reply looks like one of another node. So a read, which is safe to repeat, goes first.
+///
+/// `loads` counts the loads that were sent. Each may have raised the epoch, even if its reply was lost.
+async fn fence(entity: &Entity, loads: &AtomicU64) -> Result<Option<Loaded>, StoreError> {
+    // A read goes first. It finds a new owner without fencing it, and keeps an outage from adding to the count.
     if entity.patience.outlasts_outage() {
         let store = &*entity.journal.connect().await?.store;
         let row = bounded(store.read(&entity.id)).await?;
-        let expected = entity.core().row().empty_write(entity.id.clone());
-        if row.is_none_or(|row| row.epoch != expected.epoch) {
+        let own = entity.core().row();
+        if !row.is_some_and(|row| own.is_within_loads(&row, loads.load(Ordering::Relaxed))) {
             return Ok(None);
         }
     }
     if entity.is_exclusive() == Some(false) || entity.has_ended() {
         return Ok(None);
     }
+    loads.fetch_add(1, Ordering::Relaxed);
     entity.load_row().await
 }
 
@@ -225,12 +229,15 @@ impl Part {
         if entity.core().mark().is_none() {
             return Err(error);
         }
-        let Ok(Some(loaded)) = Box::pin(outlast(entity, || fence(entity))).await else {
+        let loads = AtomicU64::new(0);
+        let Ok(Some(loaded)) = Box::pin(outlast(entity, || fence(entity, &loads))).await else {
             return Err(error);
         };
-        let found = entity
-            .core()
-            .find_outcome(&loaded.activation, loaded.summary.as_ref());
+        let found = entity.core().find_outcome(
+            &loaded.activation,
+            loaded.summary.as_ref(),
+            loads.into_inner(),
+        );
         self.is_fenced = matches!(found, Found::Fenced);
         match found {
             Found::Committed => Ok(()),

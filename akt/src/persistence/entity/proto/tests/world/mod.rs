@@ -625,7 +625,7 @@ impl World {
             result if flight.kind != Call::Transaction => return core.written(flight.step, result),
             Ok(()) => committed,
             Err(error) if is_lost => {
-                match core.find_outcome(&self.store.raise(), self.store.summary.as_ref()) {
+                match core.find_outcome(&self.store.raise(), self.store.summary.as_ref(), 1) {
                     Found::Committed => committed,
                     Found::Fenced => PartEnd::Aborted(aborted()),
                     Found::Superseded => PartEnd::Failed(error.unwritten()),
