@@ -11,6 +11,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, mpsc, oneshot, watch};
 
+use crate::actor::call::request_attempt::RequestLink;
 use crate::cluster::builder::ClusterBuilder;
 use crate::cluster::control::RecoveryError;
 use crate::cluster::control::{Control, LeaseLength, NoQuorum, Quorum};
@@ -56,6 +57,14 @@ use crate::wire::KindId;
 #[derive(Clone)]
 pub struct Cluster {
     shared: Arc<Shared>,
+    /// Set if a hand-written route has obtained this handle for a request with an idempotency key.
+    linked: Option<Arc<LinkedHandles>>,
+}
+
+/// Copies of the shared handles that are linked to an HTTP request.
+struct LinkedHandles {
+    system: ActorSystem,
+    remote: Option<Remote>,
 }
 
 struct Shared {
@@ -112,6 +121,7 @@ impl Cluster {
         };
         membership.publish(vec![member.clone()], [MemberEvent::Up(member)]);
         Self {
+            linked: None,
             shared: Arc::new(Shared {
                 system: system.clone(),
                 remote: None,
@@ -157,6 +167,7 @@ impl Cluster {
         };
         let cluster = Self {
             shared: Arc::new(shared),
+            linked: None,
         };
         let leaving = cluster.clone();
         let leaving = move || async move { leaving.leave().await };
@@ -386,13 +397,40 @@ impl Cluster {
     /// Returns this node's actor system.
     #[must_use]
     pub fn system(&self) -> &ActorSystem {
-        &self.shared.system
+        match &self.linked {
+            Some(linked) => &linked.system,
+            None => &self.shared.system,
+        }
     }
 
     /// Returns the remoting handle, or `None` if the node does not listen.
     #[must_use]
     pub fn remote(&self) -> Option<&Remote> {
-        self.shared.remote.as_ref()
+        match &self.linked {
+            Some(linked) => linked.remote.as_ref(),
+            None => self.shared.remote.as_ref(),
+        }
+    }
+
+    /// Returns a handle whose system and remoting are linked to `request`.
+    pub(crate) fn linked_to(&self, request: &RequestLink) -> Self {
+        let Shared { system, remote, .. } = &*self.shared;
+        let linked = LinkedHandles {
+            system: system.linked_to(request.clone()),
+            remote: remote.as_ref().map(|it| it.linked_to(request.clone())),
+        };
+        Self {
+            shared: Arc::clone(&self.shared),
+            linked: Some(Arc::new(linked)),
+        }
+    }
+
+    /// Returns a handle for a service, which outlives the HTTP request that may have started it.
+    pub(crate) fn unlinked(&self) -> Self {
+        Self {
+            shared: Arc::clone(&self.shared),
+            linked: None,
+        }
     }
 
     /// Sets what stops this node from serving before it announces a withdrawal.

@@ -42,7 +42,7 @@ pub struct ReplicatorBuilder {
 impl ReplicatorBuilder {
     pub(super) fn new(cluster: &Cluster) -> Self {
         Self {
-            cluster: cluster.clone(),
+            cluster: cluster.unlinked(),
             config: Config {
                 min_replicas: 1,
                 max_keys: limits::CRDT_KEYS,

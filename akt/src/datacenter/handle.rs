@@ -214,7 +214,7 @@ impl Datacenter {
                 lookups.push(remote.lookup_for::<A>(self.request.for_reference(), addr, name));
             } else if let Some(actor) = remote
                 .system()
-                .find_any(name)
+                .find_unlinked(name)
                 .and_then(|actor| actor.facet::<A::Protocol>())
             {
                 return Ok(A::reference(actor.linked_to(self.request.for_reference())));

@@ -34,9 +34,21 @@ use crate::wire::{KeyBytes, KeyError, KeyField, KindId, WireType};
 pub struct Grains {
     pub(super) service: Arc<Service>,
     pub(super) request: RequestLink,
+    /// Set if `request` is.
+    linked_cluster: Option<Cluster>,
 }
 
 impl Grains {
+    fn new(service: Arc<Service>, request: RequestLink) -> Self {
+        let cluster = &service.coordinator().cluster;
+        let linked_cluster = request.is_set().then(|| cluster.linked_to(&request));
+        Self {
+            service,
+            request,
+            linked_cluster,
+        }
+    }
+
     /// Returns a builder for a grain service on this member of `cluster`.
     pub(crate) fn builder(cluster: &Cluster) -> GrainsBuilder {
         GrainsBuilder {
@@ -113,17 +125,13 @@ impl Grains {
 
     /// Returns the grain service of `system`, for example in a handler.
     pub fn of(system: &ActorSystem) -> Option<Self> {
-        Service::of(system).map(|service| Self {
-            service,
-            request: system.request_link(),
-        })
+        Service::of(system).map(|service| Self::new(service, system.request_link()))
     }
 
     /// Returns a handle whose lookups are linked to `request`.
     #[cfg(feature = "datacenter")]
     pub(crate) fn linked_to(&self, request: RequestLink) -> Self {
-        let service = Arc::clone(&self.service);
-        Self { service, request }
+        Self::new(Arc::clone(&self.service), request)
     }
 
     /// Describes where a grain is placed in this node's view, and why. Does not activate it.
@@ -165,7 +173,10 @@ impl Grains {
     /// Returns the cluster that hosts the grains.
     #[must_use]
     pub fn cluster(&self) -> &Cluster {
-        &self.service.coordinator().cluster
+        match &self.linked_cluster {
+            Some(cluster) => cluster,
+            None => &self.service.coordinator().cluster,
+        }
     }
 
     /// Waits until this node has no activations, for example during [`Cluster::leave`].
@@ -511,6 +522,7 @@ impl GrainsBuilder {
             .set_workload(ids.len() + self.actors.len(), durable);
         Ok(Grains {
             request: RequestLink::default(),
+            linked_cluster: None,
             service: Service::start(
                 &self.cluster,
                 self.kinds,

@@ -342,6 +342,7 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     /// the projection is new, and seems to be a stored one that was [renamed](Self::renamed_from). So start a new
     /// projection after the existing ones that read its kind.
     pub async fn start(self, cluster: &Cluster) -> Result<ProjectionHandle, ProjectionError> {
+        let cluster = &cluster.unlinked();
         let name = self.options.name;
         let definitions = self.into_definitions();
         Definition::check_all(&definitions, cluster.system()).await?;

@@ -26,7 +26,7 @@ pub struct PubSubBuilder {
 impl PubSubBuilder {
     pub(super) fn new(cluster: &Cluster) -> Self {
         Self {
-            cluster: cluster.clone(),
+            cluster: cluster.unlinked(),
             config: Config {
                 timeout: limits::PUBSUB_TIMEOUT,
                 queue_limit: limits::PUBSUB_QUEUE_BYTES,

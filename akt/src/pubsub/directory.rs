@@ -10,7 +10,7 @@ use std::sync::atomic::AtomicU64;
 
 use crate::base::limits::{PUBSUB_INTERESTS, SERVICE_BATCH_BYTES};
 use crate::cluster::service::framing::Reader;
-use crate::pattern::topic::relay::Filter;
+use crate::pattern::topic::relay::{Change, Filter};
 use crate::pubsub::outbox::Outbox;
 use crate::pubsub::record::{ANNOUNCE, Interest, Subscribers};
 use crate::remote::NodeId;
@@ -118,13 +118,14 @@ impl Directory {
     }
 
     /// Records that a local subscription began or ended.
-    pub(super) fn change(&mut self, interest: &Interest, fingerprint: u64, change: i64) {
-        let count = self.local(interest).count.saturating_add_signed(change);
-        self.set(
-            self.me,
-            interest.clone(),
-            Subscribers { count, fingerprint },
-        );
+    pub(super) fn change(&mut self, interest: &Interest, fingerprint: u64, change: Change) {
+        let mut subscribers = self.local(interest);
+        subscribers.fingerprint = fingerprint;
+        subscribers.count = subscribers.count.saturating_add_signed(change.count);
+        if change.may_be_durable {
+            subscribers.durable = subscribers.durable.saturating_add_signed(change.count);
+        }
+        self.set(self.me, interest.clone(), subscribers);
         self.revision += 1;
         for peer in self
             .peers

@@ -22,6 +22,13 @@ pub enum PubSubError {
     /// An `http(get)` handler tried to publish.
     #[error("an `http(get)` handler cannot publish; make it `http`, which is a `POST`")]
     InRead,
+    /// A message without an ID was published for an HTTP request with an idempotency key, and a subscriber may be a
+    /// durable actor. No subscriber received it.
+    #[error(
+        "a durable subscriber could not tell this message from a repeat if the HTTP request is retried; publish it with \
+         `publish_with_id`"
+    )]
+    NeedsId,
 }
 
 impl PubSubError {

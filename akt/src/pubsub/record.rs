@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! request     = 0 is_reset:u8 is_complete:u8 interest…  |  1 publication…
-//! interest    = type:u64 is_pattern:u8 subject:bytes group:bytes subscribers:u64 fingerprint:u64
+//! interest    = type:u64 is_pattern:u8 subject:bytes group:bytes subscribers:u64 durable:u64 fingerprint:u64
 //! publication = flags:u8 type:u64 topic:bytes [fingerprint:u64] [id:u128] [attempt:bytes] list(group:u64) bytes
 //! list(x)     = count:u32 x…        bytes = list(u8)        integers are little-endian
 //! ```
@@ -38,6 +38,8 @@ pub(super) struct Interest {
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Subscribers {
     pub(super) count: u64,
+    /// How many of them may be durable actors.
+    pub(super) durable: u64,
     /// The node's version of the message type.
     pub(super) fingerprint: u64,
 }
@@ -49,6 +51,7 @@ impl Interest {
         put_bytes(out, self.filter.subject.as_bytes());
         put_bytes(out, self.filter.group.as_deref().unwrap_or_default());
         out.put_u64_le(subscribers.count);
+        out.put_u64_le(subscribers.durable);
         out.put_u64_le(subscribers.fingerprint);
     }
 
@@ -59,6 +62,7 @@ impl Interest {
         let group = input.str()?;
         let subscribers = Subscribers {
             count: input.u64()?.min(u32::MAX.into()),
+            durable: input.u64()?,
             fingerprint: input.u64()?,
         };
         (subject.len().max(group.len()) <= TOPIC_NAME_BYTES_MAX).then(|| {

@@ -19,6 +19,8 @@ pub(super) struct Route {
     pub(super) version: u64,
     pub(super) targets: BTreeMap<NodeId, Target>,
     pub(super) groups: Vec<Group>,
+    /// Whether any subscriber may be a durable actor.
+    pub(super) may_reach_durable: bool,
 }
 
 pub(super) struct Target {
@@ -104,6 +106,7 @@ impl Route {
                 });
                 target.subscriptions += subscribers.count;
                 target.wants_all |= filter.group.is_none();
+                route.may_reach_durable |= subscribers.durable > 0;
             }
             if let Some(id) = filter.group_id() {
                 let mut nodes: Vec<_> = listing

@@ -76,7 +76,8 @@ impl<M: Wire + Clone> ClusterTopic<M> {
     ///
     /// # Errors
     ///
-    /// Fails if the message cannot be serialized or the system has shut down.
+    /// Fails if the message cannot be serialized or the system has shut down. For a request to a hand-written HTTP route
+    /// that has an idempotency key, it fails with [`NeedsId`](PubSubError::NeedsId) if a subscriber may be durable.
     ///
     /// # Cancellation
     ///
@@ -99,7 +100,7 @@ impl<M: Wire + Clone> ClusterTopic<M> {
     ///
     /// # Errors
     ///
-    /// See [`publish_acked`](Self::publish_acked).
+    /// Fails if the message cannot be serialized or the system has shut down.
     pub async fn publish_with_id(
         &self,
         id: impl AsRef<[u8]>,
@@ -116,6 +117,9 @@ impl<M: Wire + Clone> ClusterTopic<M> {
         }
         if driver.is_closed() {
             return Err(PubSubError::ShutDown);
+        }
+        if id.is_none() && self.publisher.may_be_refused_in_retry(self.name()) {
+            return Err(PubSubError::NeedsId);
         }
         let mut acks = Acks::default();
         {
@@ -233,6 +237,15 @@ impl Publisher {
         ));
         self.route.store(Arc::clone(&route));
         Guard::from_inner(route)
+    }
+
+    /// Returns `true` if this thread publishes for an HTTP request, whose retry a durable subscriber would refuse.
+    ///
+    /// That subscriber cannot tell a new message from a repeat, and it decides only after its mailbox has accepted the
+    /// message, so no receipt could report the refusal. The subscribers in other datacenters are unknown here.
+    fn may_be_refused_in_retry(&self, name: &str) -> bool {
+        let has_key = request_scope().is_some_and(|request| request.attempt().is_some());
+        has_key && (self.crosses || self.route(name).may_reach_durable)
     }
 
     /// Serializes a message if other nodes subscribe. Returns its fingerprint if all of them have

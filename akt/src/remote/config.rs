@@ -360,9 +360,13 @@ impl RemoteBuilder {
                     .map(|boundary| boundary.local.to_string()),
             },
         };
-        let remote = Remote {
-            core: Core::start(endpoint, hello, self.options, self.hooks, system.clone()),
-        };
+        let remote = Remote::of_core(Core::start(
+            endpoint,
+            hello,
+            self.options,
+            self.hooks,
+            system.clone(),
+        ));
         attach(&remote, system);
         Ok(remote)
     }

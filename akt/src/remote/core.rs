@@ -269,7 +269,7 @@ impl Core {
     // ---- exports
 
     pub(crate) fn find(&self, name: &str) -> Option<AnyRef> {
-        self.system.find_any(name)
+        self.system.find_unlinked(name)
     }
 
     pub(crate) fn export(&self, uid: u64) -> Option<AnyRef> {

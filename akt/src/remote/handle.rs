@@ -44,6 +44,7 @@ use crate::wire::KindId;
 #[derive(Clone)]
 pub struct Remote {
     pub(super) core: Arc<Core>,
+    link: RequestLink,
 }
 
 impl fmt::Debug for Remote {
@@ -62,6 +63,23 @@ impl Remote {
     /// are required.
     pub fn builder() -> RemoteBuilder {
         RemoteBuilder::new()
+    }
+
+    pub(super) fn of_core(core: Arc<Core>) -> Self {
+        let link = RequestLink::default();
+        Self { core, link }
+    }
+
+    /// Returns a handle whose lookups and spawns are linked to an HTTP request.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn linked_to(&self, link: RequestLink) -> Self {
+        let core = Arc::clone(&self.core);
+        Self { core, link }
+    }
+
+    /// Returns the link of a reference that is made now.
+    pub(super) fn request_link(&self) -> RequestLink {
+        self.link.for_reference()
     }
 
     /// Returns this node's advertised address.
@@ -103,7 +121,7 @@ impl Remote {
     where
         A: RemoteFacet + ?Sized,
     {
-        self.lookup_for::<A>(RequestLink::current(), addr, name)
+        self.lookup_for::<A>(self.request_link(), addr, name)
     }
 
     /// Like [`lookup`](Self::lookup), and links the reference to `request`.

@@ -69,8 +69,13 @@ impl ActorSystem {
     /// Returns the handle that hand-written routes extract, which keeps their request in the tasks that they spawn.
     #[cfg(feature = "http")]
     pub(crate) fn for_routes(&self) -> Self {
+        self.linked_to(RequestLink::of_route_state())
+    }
+
+    #[cfg(any(feature = "http", feature = "cluster"))]
+    pub(crate) fn linked_to(&self, request: RequestLink) -> Self {
         Self {
-            request: RequestLink::of_route_state(),
+            request,
             ..self.clone()
         }
     }
@@ -151,7 +156,7 @@ impl ActorSystem {
                     let found = kept.facet(&self.home, TypeId::of::<A::Protocol>())?;
                     *found.downcast().ok()?
                 }
-                None => self.find_any(name)?.facet()?,
+                None => self.find_unlinked(name)?.facet()?,
             };
         Some(A::reference(actor.linked_to(self.request_link())))
     }
@@ -159,27 +164,32 @@ impl ActorSystem {
     /// Looks up an actor of any type by name or path.
     #[must_use]
     pub fn find_any(&self, name: &str) -> Option<AnyRef> {
+        Some(self.find_unlinked(name)?.linked_to(self.request_link()))
+    }
+
+    /// Like [`find_any`](Self::find_any), for a reference that akt may keep after the current HTTP request.
+    pub(crate) fn find_unlinked(&self, name: &str) -> Option<AnyRef> {
         self.core.names.find(&ActorPath::resolve(name))
     }
 
     /// Reinstates the actor with this name or path if it is suspended. Returns `false` if there is
     /// no such actor. See [`ActorRef::reinstate`](crate::actor::ActorRef::reinstate).
     pub fn reinstate(&self, name: &str) -> bool {
-        let actor = self.find_any(name);
+        let actor = self.find_unlinked(name);
         actor.inspect(AnyRef::reinstate).is_some()
     }
 
     /// Restarts the actor with this name or path. Returns `false` if there is no such actor. See
     /// [`ActorRef::restart`](crate::actor::ActorRef::restart).
     pub fn restart(&self, name: &str) -> bool {
-        let actor = self.find_any(name);
+        let actor = self.find_unlinked(name);
         actor.inspect(AnyRef::restart).is_some()
     }
 
     /// Suspends the actor with this name or path. Returns `false` if there is no such actor. See
     /// [`ActorRef::suspend`](crate::actor::ActorRef::suspend).
     pub fn suspend(&self, name: &str) -> bool {
-        let actor = self.find_any(name);
+        let actor = self.find_unlinked(name);
         actor.inspect(AnyRef::suspend).is_some()
     }
 

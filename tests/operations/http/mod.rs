@@ -28,6 +28,7 @@ mod reads;
 mod releases;
 mod requests;
 mod responses;
+mod route_handles;
 mod route_repeats;
 mod sagas;
 mod secrets;

@@ -7,7 +7,8 @@ use akt::actor::AskFault;
 use akt::http::{Api, Json, Problem, as_service};
 use akt::pattern::router::Router;
 use akt::prelude::*;
-use akt::pubsub::PubSub;
+use akt::pubsub::{PubSub, PubSubError};
+use akt::remote::{ActorKind, Spawnable};
 use akt_tests::support::Wait;
 use axum::extract::{Path, State};
 use axum::http::HeaderMap;
@@ -108,6 +109,11 @@ impl Clerk {
         self.count
     }
 
+    #[handler(message)]
+    pub fn on_item(&mut self, item: u32) {
+        self.count += item;
+    }
+
     #[handler]
     pub async fn fill(&mut self, basket: String, ctx: &Ctx<Self>) -> Result<(), AskFault> {
         let basket = ctx.grain::<Basket>(basket);
@@ -122,6 +128,9 @@ impl Clerk {
         (ctx.grain::<Basket>(basket).narrow(), clerk.narrow())
     }
 }
+
+/// An alias, so that the error is a part of the reply.
+type Published = Result<akt::pubsub::Receipt, PubSubError>;
 
 #[actor]
 struct Porter;
@@ -163,6 +172,15 @@ impl Porter {
     }
 
     #[handler]
+    async fn publish(&self, topic: String, item: u32, ctx: &Ctx<Self>) -> Published {
+        let topic = ctx.pubsub().unwrap().topic::<u32>(&topic).unwrap();
+        topic.publish_acked(item).await
+    }
+
+    #[handler(message)]
+    fn on_item(&mut self, _item: u32) {}
+
+    #[handler]
     async fn weigh(&mut self, sink: SinkRef) -> Result<u32, AskFault> {
         sink.size().await
     }
@@ -172,6 +190,20 @@ impl Porter {
         let _ = basket.seal().await;
         let _ = basket.seal().await;
     }
+}
+
+/// An actor with a cluster-wide name, whose reference does not say whether it is durable.
+#[actor(remote, name = "Crier")]
+pub struct Crier;
+
+impl Spawnable for Crier {
+    type Args = ();
+}
+
+#[handlers]
+impl Crier {
+    #[handler(message)]
+    pub fn on_item(&mut self, _item: u32) {}
 }
 
 /// A durable actor that is not a grain, and whose calls cannot be serialized.
@@ -273,7 +305,7 @@ async fn add(
                 .start()
                 .unwrap();
         }
-        way if way.starts_with("publish") => publish(&system, way, &name, &items).await,
+        way if way.starts_with("publish") => publish(&system, way, &name, &items).await?,
         way if way.starts_with("task") => in_task(system, way, name, items[0]).await?,
         way => relay(&system, way, name).await?,
     }
@@ -283,18 +315,34 @@ async fn add(
     Ok(Json(()))
 }
 
-async fn publish(system: &ActorSystem, way: &str, name: &str, items: &[u32]) {
+async fn publish(
+    system: &ActorSystem,
+    way: &str,
+    name: &str,
+    items: &[u32],
+) -> Result<(), Problem> {
     let porter = system.spawn(Porter).await.unwrap();
     let pubsub = porter.pubsub().await.unwrap();
     let topic = pubsub.topic::<u32>(name).unwrap();
     for &item in items {
         let receipt = match (item, way) {
             (0, _) => break,
-            (_, "publish") => topic.publish_acked(item).await,
+            (_, "publish") => {
+                topic.publish(item);
+                // A node receives its messages in order, so this receipt covers the first one too.
+                let flush = pubsub.topic::<u32>("flush").unwrap();
+                flush.publish_with_id("flush", 0).await
+            }
+            (_, "publish-acked") => topic.publish_acked(item).await,
+            (_, "publish-by-actor") => porter.publish(name.to_owned(), item).await.unwrap(),
             _ => topic.publish_with_id(item.to_string(), item).await,
         };
-        assert_eq!(receipt.unwrap().accepted.len(), 1);
+        match receipt {
+            Err(PubSubError::NeedsId) => return Err(Problem::not_found()),
+            receipt => assert_eq!(receipt.unwrap().accepted.len(), 1),
+        }
     }
+    Ok(())
 }
 
 /// Each task gets only one thing from its route.
@@ -384,7 +432,7 @@ fn send(server: &Server, path: &str, items: &str, key: Option<&str>) -> Response
     server.post_with(&format!("/add/{path}"), &headers, json!({}))
 }
 
-fn items(server: &Server, name: &str) -> Vec<u32> {
+pub fn items(server: &Server, name: &str) -> Vec<u32> {
     let basket = server.system.grain::<Basket>(name.into());
     server.runtime.wait(async { basket.items().await }).unwrap()
 }
@@ -419,6 +467,7 @@ fn start() -> (Server, akt::Node) {
 fn start_two() -> ([akt::Node; 2], [Server; 2]) {
     let (server, node) = start();
     let other = member(bare().pubsub(|it| it).grain::<Clerk>(), Some(&node));
+    let other = other.actor(ActorKind::<Crier>::new(|()| Crier));
     let other = server.runtime.wait(other.start()).unwrap();
     let remote = serve(&server.runtime, &other);
     let servers = [server, remote];
@@ -432,10 +481,10 @@ fn start_two() -> ([akt::Node; 2], [Server; 2]) {
 }
 
 /// Subscribes each basket to the cluster topic of its name.
-fn subscribe(server: &Server, node: &akt::Node, names: [&str; 2]) {
+fn subscribe(server: &Server, node: &akt::Node, names: &[&str]) {
     server.runtime.wait(async {
         let pubsub = node.pubsub().unwrap();
-        for name in names {
+        for &name in names {
             let basket = node.system().grain::<Basket>(name.into());
             let topic = pubsub.topic::<u32>(name).unwrap();
             topic.subscribe(basket.as_actor_ref()).unwrap();
@@ -509,7 +558,7 @@ fn retry_makes_up_for_a_failed_call_only_in_the_same_order() {
 #[test]
 fn retry_doubles_no_effect_however_the_route_reaches_the_grain() {
     let (nodes, servers) = start_two();
-    subscribe(&servers[0], &nodes[0], ["publish-0", "publish-1"]);
+    subscribe(&servers[0], &nodes[0], &["publish-0", "publish-1", "flush"]);
 
     // The client retries after none of these statuses.
     let ways = [
@@ -549,13 +598,73 @@ fn retry_doubles_no_effect_however_the_route_reaches_the_grain() {
 fn retry_delivers_each_published_message_that_has_a_new_id() {
     let (nodes, servers) = start_two();
     let names = ["near", "far"];
-    subscribe(&servers[0], &nodes[0], names);
+    subscribe(&servers[0], &nodes[0], &names);
     for (server, name) in servers.iter().zip(names) {
         let path = format!("publish-with-id/{name}");
         send(server, &path, "10", Some("1"));
         assert_eq!(send(server, &path, "12", Some("1")).status, 204, "{name}");
         assert_eq!(items(server, name), [1, 2], "{name}");
     }
+}
+
+#[test]
+fn acknowledged_message_for_a_durable_subscriber_needs_an_id() {
+    let (nodes, servers) = start_two();
+    for (index, server) in servers.iter().enumerate() {
+        for way in ["publish-acked", "publish-by-actor"] {
+            let name = format!("{way}-{index}");
+            subscribe(&servers[0], &nodes[0], &[&name]);
+            let post = |items, key| send(server, &format!("{way}/{name}"), items, key).status;
+            assert_eq!(post("10", Some("1")), 404, "{name}");
+            assert_eq!(post("12", Some("1")), 404, "{name}");
+            assert_eq!(post("3", None), 204, "{name}");
+            assert_eq!(items(server, &name), [3], "{name}");
+        }
+    }
+}
+
+#[test]
+fn acknowledged_message_needs_no_id_while_no_subscriber_is_durable() {
+    let ([node, other], servers) = start_two();
+    let system = node.system();
+    let runtime = &servers[0].runtime;
+    let pubsub = node.pubsub().unwrap();
+    let statuses = || {
+        runtime.wait(pubsub.sync()).unwrap();
+        let post = |server| send(server, "publish-acked/news", "1", Some("1")).status;
+        servers.each_ref().map(post)
+    };
+    let topic = pubsub.topic::<u32>("news").unwrap();
+    runtime.wait(async {
+        let pool = Router::<Porter>::pool(system).size(1).spawn_with(|| Porter);
+        let named = system.spawn_with(|| Porter).name("porter");
+        for porter in [
+            system.spawn(Porter).await.unwrap(),
+            named.reactivate().await.unwrap(),
+            pool.await.unwrap().reference(),
+        ] {
+            topic.subscribe(porter.as_actor_ref()).unwrap();
+        }
+        let clerk = system.grain::<Clerk>(1);
+        topic.subscribe(clerk.as_actor_ref()).unwrap();
+    });
+    assert_eq!(statuses(), [204, 204]);
+
+    let basket = system.grain::<Basket>("news".into());
+    let all = pubsub.topics::<u32>("*").unwrap();
+    all.subscribe_group("workers", basket.as_actor_ref())
+        .unwrap();
+    assert_eq!(statuses(), [404, 404]);
+
+    assert!(all.unsubscribe(basket.as_actor_ref()));
+    assert_eq!(statuses(), [204, 204]);
+
+    runtime.wait(async {
+        other.spawn_global::<Crier>(()).name("crier").await.unwrap();
+        let crier = node.lookup_global::<Crier>("crier").await.unwrap();
+        topic.subscribe(crier.as_actor_ref()).unwrap();
+    });
+    assert_eq!(statuses(), [404, 404]);
 }
 
 #[test]

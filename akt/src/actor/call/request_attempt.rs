@@ -196,6 +196,18 @@ impl RequestLink {
         Self(Self::current().0.or_else(|| self.0.clone()))
     }
 
+    /// Returns the link of a reference that is made from one with this link. A cache may have kept that one, so the
+    /// request of a running route takes its place.
+    pub(crate) fn derived(&self) -> Self {
+        if !self.is_set() {
+            return Self::default();
+        }
+        match request_scope().as_deref() {
+            Some(RequestScope::Route { .. } | RequestScope::Safe) => Self::current(),
+            Some(RequestScope::Relayed(_)) | None => self.clone(),
+        }
+    }
+
     /// Makes this thread's calls those of the linked request, unless they have a request or akt runs the code.
     #[inline]
     pub(crate) fn enter(&self) -> Option<Scope> {

@@ -431,6 +431,10 @@ where
         self.actor.has_admission_control()
     }
 
+    fn may_be_durable(&self) -> bool {
+        self.actor.may_be_durable()
+    }
+
     fn is_of_unknown_kind(&self) -> bool {
         self.actor.is_of_unknown_kind()
     }

@@ -422,7 +422,7 @@ impl<P: Protocol> ActorRef<P> {
         let (reply, mut receiver): (Reply<Terminated>, Receiver<_, _>) = Reply::pair();
         cell.watch(Watcher::Future(reply));
         let mut wait = LifecycleWait::default();
-        let target = || Some(AnyRef(cell.clone()));
+        let target = || Some(AnyRef::of(&cell));
         match std::future::poll_fn(|cx| wait.poll(&mut receiver, &target, cx)).await {
             Ok(terminated) => terminated,
             // The watch was dropped with the actor.
@@ -445,7 +445,7 @@ impl<P: Protocol> ActorRef<P> {
     /// The local actor behind the reference, whatever its type.
     pub(crate) fn local(&self) -> Option<AnyRef> {
         match &self.target {
-            Target::Local(cell) => Some(AnyRef(cell.clone())),
+            Target::Local(cell) => Some(AnyRef::of(cell)),
             Target::Port(port) => port.local(),
         }
     }
@@ -550,6 +550,14 @@ impl<P: Protocol> ActorRef<P> {
         matches!(&self.target, Target::Port(port) if port.is_of_unknown_kind())
     }
 
+    /// See [`RefTarget::may_be_durable`].
+    pub(crate) fn may_be_durable(&self) -> bool {
+        match &self.target {
+            Target::Local(cell) => cell.base().vtable().is_durable(),
+            Target::Port(port) => port.may_be_durable(),
+        }
+    }
+
     pub(crate) fn has_admission_control(&self) -> bool {
         matches!(&self.target, Target::Port(port) if port.has_admission_control())
     }
@@ -644,7 +652,7 @@ impl<P: Protocol> ActorRef<P> {
     /// Returns the recipient of this thread's last delivery. See [`RefTarget::local_recipient`].
     pub(crate) fn local_recipient(&self) -> Option<AnyRef> {
         match &self.target {
-            Target::Local(cell) => Some(AnyRef(cell.clone())),
+            Target::Local(cell) => Some(AnyRef::of(cell)),
             Target::Port(port) => port.local_recipient(),
         }
     }

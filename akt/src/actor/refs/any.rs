@@ -6,9 +6,15 @@
 //!
 //! A reference owns one reference count of the cell (see `actor::cell`), so its pointer stays
 //! valid. Type-dependent operations go through the cell's own vtable.
+//!
+//! A `CellPointer` holds either such a count or a box with one. Both are aligned, so the lowest
+//! bit of the address tells them apart.
 
-use std::ptr::NonNull;
+use std::mem::ManuallyDrop;
+use std::ops::Deref;
+use std::ptr::{self, NonNull};
 
+use crate::actor::call::request_attempt::RequestLink;
 #[cfg(feature = "cluster")]
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Base, CellVTable, SystemMessage, Watcher, notify};
@@ -22,6 +28,7 @@ use crate::actor::remoting::transport::InboundCall;
 use crate::actor::traits::Protocol;
 
 /// A counted pointer to a cell. Its field is private, because dropping it releases a count.
+#[repr(transparent)]
 pub(in crate::actor) struct Counted(NonNull<Base>);
 
 // SAFETY: the shared part of a cell is thread-safe, and only the owner of a turn accesses the rest.
@@ -82,9 +89,129 @@ impl Drop for Counted {
     }
 }
 
+/// A [`Counted`] that may be linked to an HTTP request. It takes one word, because the runtime keeps several for each
+/// actor, and none of those is linked.
+pub(in crate::actor) struct CellPointer(NonNull<Base>);
+
+/// Marks an address as that of a boxed [`LinkedCell`].
+const IS_LINKED: usize = 1;
+
+const _: () = assert!(align_of::<Base>() > IS_LINKED && align_of::<LinkedCell>() > IS_LINKED);
+
+#[derive(Clone)]
+struct LinkedCell {
+    cell: Counted,
+    request: RequestLink,
+}
+
+// SAFETY: it owns a `Counted` or a `LinkedCell`, which are both `Send` and `Sync`.
+#[allow(unsafe_code)]
+unsafe impl Send for CellPointer {}
+// SAFETY: as above.
+#[allow(unsafe_code)]
+unsafe impl Sync for CellPointer {}
+
+#[allow(unsafe_code)]
+impl CellPointer {
+    #[cold]
+    fn boxing(linked: LinkedCell) -> Self {
+        let boxed = NonNull::from(Box::leak(Box::new(linked)));
+        Self(boxed.map_addr(|address| address | IS_LINKED).cast())
+    }
+
+    /// Returns the address of the box, if there is one.
+    #[inline]
+    fn boxed(&self) -> Option<*mut LinkedCell> {
+        let pointer = self.0.as_ptr().cast::<LinkedCell>();
+        let is_linked = cfg!(feature = "http") && pointer.addr() & IS_LINKED != 0;
+        is_linked.then(|| pointer.map_addr(|address| address & !IS_LINKED))
+    }
+
+    #[inline]
+    fn linked(&self) -> Option<&LinkedCell> {
+        // SAFETY: we own the box, and nothing changes it.
+        self.boxed().map(|boxed| unsafe { &*boxed })
+    }
+
+    /// Returns the count, and drops any link.
+    #[inline]
+    pub(in crate::actor) fn into_counted(self) -> Counted {
+        match self.linked() {
+            Some(linked) => linked.cell.clone(),
+            None => Counted(ManuallyDrop::new(self).0),
+        }
+    }
+}
+
+impl From<Counted> for CellPointer {
+    #[inline]
+    fn from(cell: Counted) -> Self {
+        Self(ManuallyDrop::new(cell).0)
+    }
+}
+
+impl Deref for CellPointer {
+    type Target = Counted;
+
+    #[inline]
+    #[allow(unsafe_code)]
+    fn deref(&self) -> &Counted {
+        match self.linked() {
+            Some(linked) => &linked.cell,
+            // SAFETY: we own a count of this cell, and `Counted` is a transparent wrapper of its address.
+            None => unsafe { &*ptr::from_ref(&self.0).cast::<Counted>() },
+        }
+    }
+}
+
+impl Clone for CellPointer {
+    #[inline]
+    fn clone(&self) -> Self {
+        match self.linked() {
+            Some(linked) => Self::boxing(linked.clone()),
+            None => Counted::clone(self).into(),
+        }
+    }
+}
+
+impl Drop for CellPointer {
+    #[allow(unsafe_code)]
+    fn drop(&mut self) {
+        match self.boxed() {
+            // SAFETY: we own the box and do not use it again.
+            Some(boxed) => drop(unsafe { Box::from_raw(boxed) }),
+            None => drop(Counted(self.0)),
+        }
+    }
+}
+
 /// A type-erased reference to a local actor.
 #[derive(Clone)]
-pub struct AnyRef(pub(in crate::actor) Counted);
+pub struct AnyRef(pub(in crate::actor) CellPointer);
+
+impl AnyRef {
+    #[inline]
+    pub(in crate::actor) fn of(cell: &Counted) -> Self {
+        Self(cell.clone().into())
+    }
+
+    /// Returns a reference from which only references that are linked to `request` are made, or this one if the link
+    /// has no request.
+    pub(crate) fn linked_to(self, request: RequestLink) -> Self {
+        if cfg!(feature = "http") && request.is_set() {
+            let cell = self.0.into_counted();
+            return Self(CellPointer::boxing(LinkedCell { cell, request }));
+        }
+        self
+    }
+
+    /// Returns the link of a reference that is made from this one.
+    #[inline]
+    fn derived_link(&self) -> RequestLink {
+        let linked = self.0.linked();
+        linked.map_or_else(RequestLink::default, |linked| linked.request.derived())
+    }
+}
 
 #[allow(unsafe_code)]
 impl AnyRef {
@@ -95,7 +222,7 @@ impl AnyRef {
     pub(crate) unsafe fn borrow(base: NonNull<Base>) -> Self {
         // SAFETY: guaranteed by the caller.
         unsafe { base.as_ref() }.retain();
-        Self(Counted(base))
+        Self(Counted(base).into())
     }
 
     /// A reference that takes over a count.
@@ -103,12 +230,12 @@ impl AnyRef {
     /// # Safety
     /// The caller owns a count of the live cell at `base`, and gives it up.
     pub(crate) unsafe fn from_base(base: NonNull<Base>) -> Self {
-        Self(Counted(base))
+        Self(Counted(base).into())
     }
 
     /// The base itself, with the count of this reference.
     pub(crate) fn into_base(self) -> NonNull<Base> {
-        std::mem::ManuallyDrop::new(self).0.0
+        ManuallyDrop::new(self.0.into_counted()).0
     }
 
     pub(crate) fn base(&self) -> &Base {
@@ -210,7 +337,7 @@ impl AnyRef {
 
     /// Returns the cell's address, for comparisons.
     pub(crate) fn address(&self) -> usize {
-        self.0.0.as_ptr().addr()
+        self.0.as_ptr().addr().get()
     }
 
     /// Returns the number of messages dequeued so far.
@@ -234,13 +361,15 @@ impl AnyRef {
     /// Returns the parent, or `None` for a top-level actor.
     #[must_use]
     pub fn parent(&self) -> Option<Self> {
-        self.base().parent().cloned()
+        let parent = self.base().parent()?.clone();
+        Some(parent.linked_to(self.derived_link()))
     }
 
     /// Returns the live children in spawn order.
     #[must_use]
     pub fn children(&self) -> Vec<Self> {
-        self.0.base().children()
+        let link = |child: Self| child.linked_to(self.derived_link());
+        self.base().children().into_iter().map(link).collect()
     }
 
     /// Returns a snapshot of the actor's metrics. See [`ActorRef::stats`].
@@ -299,10 +428,11 @@ impl AnyRef {
     pub fn downcast<P: Protocol>(&self) -> Option<ActorRef<P>> {
         let is = self.protocol() == std::any::TypeId::of::<P>();
         is.then(|| {
-            let head = self.clone().into_base().cast();
+            let head = Self::of(&self.0).into_base().cast();
             // SAFETY: the base is the start of the cell, whose protocol this is, and the clone's
             // count is given up.
-            unsafe { ActorRef::from_head(head) }
+            let actor = unsafe { ActorRef::<P>::from_head(head) };
+            actor.linked_to(self.derived_link())
         })
     }
 

@@ -4,6 +4,7 @@
 //! context, still belong to the [request](RequestLink).
 
 use std::any::Any;
+use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -42,13 +43,30 @@ impl<P: Protocol> ActorRef<P> {
 
     /// Returns the real reference behind a [`Linked`] one, and otherwise this one. A grain's target has its own link.
     pub(super) fn unwrapped(&self) -> &Self {
-        self.port().and_then(|port| port.linked()).unwrap_or(self)
+        self.as_linked().map_or(self, |linked| &linked.actor)
+    }
+
+    /// Returns the link of a weak reference that is made from this one.
+    pub(super) fn derived_link(&self) -> RequestLink {
+        let linked = self.as_linked();
+        linked.map_or_else(RequestLink::default, |linked| linked.request.derived())
+    }
+
+    fn as_linked(&self) -> Option<&Linked<P>> {
+        self.port()?.linked()
     }
 }
 
-struct Linked<P> {
+/// The target of a reference that is linked to a request.
+pub struct Linked<P> {
     actor: ActorRef<P>,
     request: RequestLink,
+}
+
+impl<P> fmt::Debug for Linked<P> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Linked").finish_non_exhaustive()
+    }
 }
 
 impl<P: Protocol> RefTarget<P> for Linked<P> {
@@ -71,8 +89,8 @@ impl<P: Protocol> RefTarget<P> for Linked<P> {
         })
     }
 
-    fn linked(&self) -> Option<&ActorRef<P>> {
-        Some(&self.actor)
+    fn linked(&self) -> Option<&Self> {
+        Some(self)
     }
 
     fn unlinked(&self) -> Option<ActorRef<P>> {
@@ -157,6 +175,10 @@ impl<P: Protocol> RefTarget<P> for Linked<P> {
 
     fn durable_kind(&self) -> Option<&'static str> {
         self.actor.durable_kind()
+    }
+
+    fn may_be_durable(&self) -> bool {
+        self.actor.may_be_durable()
     }
 
     fn is_of_unknown_kind(&self) -> bool {

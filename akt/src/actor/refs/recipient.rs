@@ -30,6 +30,7 @@ trait Tell<M>: Send + Sync {
     fn ended(&self) -> Option<Ended>;
     fn subscribe_grain(&self) -> Option<Ended>;
     fn cannot_subscribe_again(&self) -> bool;
+    fn may_be_durable(&self) -> bool;
     fn reactivating(&self) -> Option<Arc<dyn Tell<M>>>;
     fn without_link(&self) -> Arc<dyn Tell<M>>;
 }
@@ -81,6 +82,10 @@ impl<M, P: Accepts<M>> Tell<M> for ActorRef<P> {
 
     fn cannot_subscribe_again(&self) -> bool {
         Self::cannot_subscribe_again(self)
+    }
+
+    fn may_be_durable(&self) -> bool {
+        Self::may_be_durable(self)
     }
 
     fn reactivating(&self) -> Option<Arc<dyn Tell<M>>> {
@@ -150,6 +155,11 @@ impl<M: Send + 'static> Recipient<M> {
     /// See [`ActorRef::cannot_subscribe_again`].
     pub(crate) fn cannot_subscribe_again(&self) -> bool {
         self.target.cannot_subscribe_again()
+    }
+
+    /// See [`ActorRef::may_be_durable`].
+    pub(crate) fn may_be_durable(&self) -> bool {
+        self.target.may_be_durable()
     }
 
     /// Returns the actor's path.

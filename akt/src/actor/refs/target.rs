@@ -17,6 +17,7 @@ use crate::actor::path::ActorPath;
 use crate::actor::refs::actor_ref::ActorRef;
 use crate::actor::refs::address::Address;
 use crate::actor::refs::any::AnyRef;
+use crate::actor::refs::linked::Linked;
 use crate::actor::remoting::transport::InboundCall;
 use crate::dispatch::task;
 
@@ -69,9 +70,9 @@ pub trait RefTarget<P>: Send + Sync + 'static {
         false
     }
 
-    /// Returns the real reference if the target only links its calls to an HTTP request.
+    /// Returns the target if it only links the calls of another reference to an HTTP request.
     #[doc(hidden)]
-    fn linked(&self) -> Option<&ActorRef<P>> {
+    fn linked(&self) -> Option<&Linked<P>> {
         None
     }
 
@@ -182,6 +183,13 @@ pub trait RefTarget<P>: Send + Sync + 'static {
     #[doc(hidden)]
     fn has_admission_control(&self) -> bool {
         self.durable_kind().is_some()
+    }
+
+    /// Returns `false` if the target is known not to be a durable actor.
+    #[doc(hidden)]
+    fn may_be_durable(&self) -> bool {
+        let actor = self.representative();
+        actor.is_none_or(|actor| actor.interface().is_durable())
     }
 
     /// Returns `true` if the target gives each call an idempotency key.

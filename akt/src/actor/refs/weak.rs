@@ -4,6 +4,7 @@ use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::cell::WeakPlace;
 use crate::actor::context::NotLocal;
 use crate::actor::refs::actor_ref::ActorRef;
@@ -16,6 +17,7 @@ use crate::actor::traits::Protocol;
 /// terminates.
 pub struct WeakActorRef<P> {
     place: Arc<WeakPlace>,
+    request: RequestLink,
     /// Invariant, like the reference to which it upgrades.
     protocol: PhantomData<fn(P) -> P>,
 }
@@ -28,7 +30,7 @@ impl<P: Protocol> WeakActorRef<P> {
         if actor.is_stopped() {
             return None;
         }
-        actor.downcast()
+        Some(actor.downcast::<P>()?.linked_to(self.request.derived()))
     }
 }
 
@@ -36,6 +38,7 @@ impl<P> Clone for WeakActorRef<P> {
     fn clone(&self) -> Self {
         Self {
             place: Arc::clone(&self.place),
+            request: self.request.clone(),
             protocol: PhantomData,
         }
     }
@@ -56,6 +59,7 @@ impl<P: Protocol> ActorRef<P> {
         let place = self.weak_place().ok_or(NotLocal)?;
         Ok(WeakActorRef {
             place,
+            request: self.derived_link(),
             protocol: PhantomData,
         })
     }

@@ -642,6 +642,10 @@ impl<A: Actor> RefTarget<A::Protocol> for SlotTarget<A> {
         Box::pin(self.wait(message))
     }
 
+    fn may_be_durable(&self) -> bool {
+        A::DURABILITY.is_some()
+    }
+
     fn path(&self) -> ActorPath {
         self.activation_slot.path.clone()
     }

@@ -88,7 +88,7 @@ pub(super) struct Hosted {
 impl Hosted {
     pub(super) fn find(&self, system: &ActorSystem, path: &str) -> Option<AnyRef> {
         if path.contains('/') {
-            system.find_any(path)
+            system.find_unlinked(path)
         } else {
             Some(self.actor.clone())
         }

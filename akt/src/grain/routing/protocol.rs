@@ -232,6 +232,10 @@ impl<C: GrainProtocol + ?Sized> RefTarget<C::Messages> for EarlyTarget<C> {
         self.actor().durable_kind()
     }
 
+    fn may_be_durable(&self) -> bool {
+        self.actor().may_be_durable()
+    }
+
     fn has_admission_control(&self) -> bool {
         self.actor().has_admission_control()
     }

@@ -142,6 +142,10 @@ impl<G: Callee> RefTarget<G::Messages> for GrainTarget<G> {
         self.route.default_timeout()
     }
 
+    fn may_be_durable(&self) -> bool {
+        G::IS_DURABLE
+    }
+
     fn durable_kind(&self) -> Option<&'static str> {
         G::IS_DURABLE.then_some(G::kind().text)
     }

@@ -272,9 +272,9 @@ impl<A: Actor, K> Router<A, K> {
     #[must_use]
     pub fn routees(&self) -> Vec<A::Ref> {
         let table = self.core.tables.load();
-        let routees = table.routees.iter();
-        let actors = routees.map(|routee| A::Ref::from_actor_ref(routee.actor.clone()));
-        actors.collect()
+        let actors = table.routees.iter().map(|routee| routee.actor.clone());
+        let linked = actors.map(|actor| actor.linked_to(self.core.system.request_link()));
+        linked.map(A::Ref::from_actor_ref).collect()
     }
 
     /// Stops the router, after which sends fail with [`Stopped`](crate::actor::SendFault::Stopped).

@@ -28,6 +28,8 @@ pub(super) struct Subscriber<M> {
     pub(super) key: Key,
     pub(super) recipient: Recipient<M>,
     pub(super) group: Option<Arc<str>>,
+    /// Determined once, so that the end of the subscription is reported like its beginning.
+    pub(super) may_be_durable: bool,
     dropped: AtomicU64,
     /// The task that watches the actor for termination.
     watch: OnceLock<task::AbortHandle>,
@@ -53,6 +55,7 @@ impl<M: Send + 'static> Subscriber<M> {
             id,
             subject,
             key: recipient.key(),
+            may_be_durable: recipient.may_be_durable(),
             recipient,
             group,
             dropped: AtomicU64::new(0),

@@ -15,7 +15,7 @@ use parking_lot::{Mutex, RwLock};
 use crate::actor::Recipient;
 use crate::pattern::topic::members::{Key, Members, Routes, Subject, Subscriber};
 use crate::pattern::topic::name::{Pattern, is_name};
-use crate::pattern::topic::relay::{Filter, Observer};
+use crate::pattern::topic::relay::{Change, Filter, Observer};
 use crate::system::{ActorSystem, Bounds, Phase};
 
 /// An error from creating a topic, pattern or subscription.
@@ -415,8 +415,12 @@ impl<M: Send + 'static> Registry<M> {
         true
     }
 
-    fn report(&self, subscriber: &Subscriber<M>, change: i64) {
+    fn report(&self, subscriber: &Subscriber<M>, count: i64) {
         if let Some(observer) = &self.observer {
+            let change = Change {
+                count,
+                may_be_durable: subscriber.may_be_durable,
+            };
             observer(Filter::of(subscriber), change);
         }
     }

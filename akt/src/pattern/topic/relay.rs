@@ -14,8 +14,15 @@ pub(crate) trait Relay<M>: Send + Sync {
     fn publish(&self, topic: &Topic<M>, message: M) -> Published;
 }
 
-/// Called under the registry's lock with 1 for a new subscription, and -1 for one that ended.
-pub(crate) type Observer = Box<dyn Fn(Filter, i64) + Send + Sync>;
+/// Called under the registry's lock when a subscription begins or ends.
+pub(crate) type Observer = Box<dyn Fn(Filter, Change) + Send + Sync>;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Change {
+    /// 1 for a new subscription, and -1 for one that ended.
+    pub(crate) count: i64,
+    pub(crate) may_be_durable: bool,
+}
 
 /// The ID of a group, or `None` for all subscribers outside of groups.
 pub(crate) type Audience = Option<u64>;

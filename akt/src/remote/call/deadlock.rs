@@ -169,9 +169,7 @@ impl Tracked {
             is_reentrant,
             visited: vec![edge.rank],
         };
-        let remote = Remote {
-            core: Arc::clone(core),
-        };
+        let remote = Remote::of_core(Arc::clone(core));
         task::spawn(async move {
             if let Ok(Some(path)) = remote.request(peer, &probe).await
                 && let Some(caller) = path.last()

@@ -97,12 +97,14 @@ impl Remote {
         location: Location,
         relation: Relation,
     ) -> Result<Vec<ActorRef<P>>, OperationError> {
+        let link = |actor: ActorRef<P>| actor.linked_to(self.request_link());
         let (node, uid) = match location {
             Location::Here(actor) => {
                 return Ok(relation
                     .of(&actor)?
                     .iter()
                     .filter_map(AnyRef::facet)
+                    .map(link)
                     .collect());
             }
             Location::At(node, uid) => (node, uid),
@@ -120,7 +122,9 @@ impl Remote {
                 crate::actor::AskFault::Decode("malformed description of an actor".into())
             })?;
             let reference = self.reference(node, uid, found);
-            reference.map_err(|error| OperationError::Arguments(error.to_string()))
+            reference
+                .map(link)
+                .map_err(|error| OperationError::Arguments(error.to_string()))
         };
         relatives.into_iter().map(reference).collect()
     }

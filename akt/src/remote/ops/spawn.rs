@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{OperationError, Spawnable, locate};
 use crate::actor::TypedRef;
+use crate::actor::call::request_attempt::RequestLink;
 use crate::actor::{ActorRef, AskFault, Protocol, WireProtocol};
 use crate::remote::authorize::Permissions;
 use crate::remote::call::caller::Caller;
@@ -85,6 +86,7 @@ pub(super) async fn serve(
 #[must_use = "a spawn does nothing until it is awaited"]
 pub struct RemoteSpawn<A: Spawnable> {
     remote: Remote,
+    link: RequestLink,
     target: Result<Destination, OperationError>,
     name: Option<String>,
     args: A::Args,
@@ -114,6 +116,7 @@ impl Remote {
         };
         RemoteSpawn {
             remote: self.clone(),
+            link: self.request_link(),
             target: parent.map(|parent| (vec![parent.0.addr], Some(parent))),
             name: None,
             args,
@@ -128,6 +131,7 @@ impl Remote {
     ) -> RemoteSpawn<A> {
         RemoteSpawn {
             remote: self.clone(),
+            link: self.request_link(),
             target: Ok((nodes, None)),
             name: None,
             args,
@@ -216,7 +220,8 @@ impl<A: Spawnable> IntoFuture for RemoteSpawn<A> {
                     break;
                 }
             }
-            result.map(A::Ref::from_actor_ref)
+            let actor: ActorRef<A::Protocol> = result?;
+            Ok(A::Ref::from_actor_ref(actor.linked_to(self.link)))
         })
     }
 }

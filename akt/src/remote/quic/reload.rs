@@ -106,7 +106,7 @@ impl Core {
     }
 
     pub(in crate::remote) async fn reload_certificates(self: Arc<Self>) {
-        let remote = Remote { core: self };
+        let remote = Remote::of_core(self);
         let mut last_error = None;
         while time::within(CERTIFICATE_POLL_INTERVAL, remote.core.closing())
             .await

@@ -116,9 +116,7 @@ impl Shared {
             scheme: scheme.into(),
             signature: signature.into(),
         };
-        let remote = Remote {
-            core: self.core.clone(),
-        };
+        let remote = Remote::of_core(self.core.clone());
         drop(remote.request(self.peer.addr, &renewal));
         Some(())
     }

@@ -113,7 +113,7 @@ impl<R: TypedRef<Protocol: WireProtocol>> MessageCodec<R> for Reference {
                 path,
             } => find(node, run, uid, path, Told::default()).map(R::from_actor_ref),
             Address::Grain { kind, key } if is_named(kind, &key) => Ok(R::from_actor_ref(
-                untyped_reference(&Remote { core: reading()? }, kind, key),
+                untyped_reference(&Remote::of_core(reading()?), kind, key),
             )),
             Address::Grain { .. } => {
                 Err("expected an actor reference, found a grain reference".into())

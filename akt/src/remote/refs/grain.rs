@@ -185,6 +185,10 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         grains.is_some_and(|grains| grains.hosts_durable(self.kind))
     }
 
+    fn may_be_durable(&self) -> bool {
+        self.has_admission_control() || self.is_of_unknown_kind() || is_named(self.kind, &self.key)
+    }
+
     fn is_of_unknown_kind(&self) -> bool {
         let core = self.node.upgrade();
         let grains = core.as_ref().and_then(|core| core.grain_handler());

@@ -123,7 +123,7 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
 
     fn command(&self, command: Command) -> bool {
         if let Some(core) = self.peer.core.upgrade() {
-            drop(Remote { core }.request(
+            drop(Remote::of_core(core).request(
                 self.node.addr,
                 &Manage {
                     node: self.node,
