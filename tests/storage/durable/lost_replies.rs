@@ -1,4 +1,4 @@
-//! A grain with memory decides a transaction however many of the store's replies are lost, and keeps that memory.
+//! A grain with memory decides a transaction or a write however many of the store's replies are lost, and keeps that memory.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -305,5 +305,29 @@ async fn repair_is_not_taken_for_the_commit() {
         site.network.heal();
         assert_eq!(site.meters[0].view().await, Ok((1, false)), "{replies}");
         assert_eq!(site.meters[1].view().await, Ok((1, true)), "{replies}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn repair_is_not_taken_for_an_ordinary_write() {
+    for is_encrypted in [false, true] {
+        for is_repaired in [false, true] {
+            let site = Site::open(is_encrypted).await;
+            let row = site.store.read(&first_meter()).await.unwrap().unwrap();
+            if is_repaired {
+                let mut repair = Write::new(first_meter(), row.epoch, row.sequence);
+                repair.last_event = row.last_event;
+                site.store.commit(vec![repair]).await.unwrap();
+            }
+
+            site.store.inject(Fault::LostAck);
+            site.meters[0].add(10).idempotency_key("a").tell().unwrap();
+            pass(1).await;
+            site.store.heal();
+            pass(30).await;
+            let expected = if is_repaired { (1, false) } else { (11, true) };
+            let view = site.meters[0].view().await;
+            assert_eq!(view, Ok(expected), "encrypted: {is_encrypted}");
+        }
     }
 }

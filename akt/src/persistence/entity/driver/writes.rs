@@ -1,5 +1,6 @@
 //! Submits an entity's writes, and raises its epoch where a write needs that.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use super::outage::outlast;
@@ -258,11 +259,37 @@ async fn submit_until_decided(
     }
 }
 
-/// Returns `true` if the row has exactly one more write under the epoch of `write`, which no one else has.
+/// Returns `true` if the row has exactly one more write under the epoch of `write`, and shows its changes.
+///
+/// No other activation has that epoch, but a repair writes under it too.
 async fn has_applied(entity: &Entity, write: &Write) -> Result<bool, StoreError> {
-    let store = &entity.journal.connect().await?.store;
-    let row = bounded(store.read(&entity.id)).await?;
-    Ok(row.is_some_and(|row| row.epoch == write.epoch && row.sequence == write.sequence + 1))
+    let connection = entity.journal.connect().await?;
+    let row = bounded(connection.store.read(&entity.id)).await?;
+    let shows_write = |row: Activation| {
+        row.epoch == write.epoch
+            && row.sequence == write.sequence + 1
+            && row.last_event == write.last_event
+            && write.snapshot.as_ref().is_none_or(|it| *it == row.snapshot)
+    };
+    if !row.is_some_and(shows_write) {
+        return Ok(false);
+    }
+
+    // A durable send is no evidence, because its recipient may have handled and deleted it.
+    let is_evidence = |record: &&Record| {
+        record.entity == entity.id
+            && (RecordKind::Key.matches(&record.name) || RecordKind::Reminder.matches(&record.name))
+    };
+    let records: Vec<_> = write.put.iter().filter(is_evidence).collect();
+    if records.is_empty() {
+        return Ok(true);
+    }
+    let ids = records.iter().map(|record| record.id()).collect();
+    let found = bounded(connection.store.find(ids)).await?;
+    let found: BTreeMap<_, _> = found.iter().map(|it| (&it.name, &it.data)).collect();
+    Ok(records
+        .iter()
+        .all(|it| found.get(&it.name) == Some(&&it.data)))
 }
 
 /// Returns why the store no longer has the row that a write expected.
