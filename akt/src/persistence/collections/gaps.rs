@@ -1,7 +1,7 @@
 //! The ranges of keys that are known to have no entries.
 //!
 //! The store still has the records of uncommitted removals, so a read must pass over each of them. A
-//! collection notes the range that such a read has found empty, and the next read starts beyond it.
+//! collection notes the ranges that such a read has found empty, and later reads skip them.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;

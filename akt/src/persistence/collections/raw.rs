@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use super::cache::Cache;
 use super::gaps::Gaps;
-use super::scan::{Entry, KeyRange};
+use super::scan::{Entry, Found, KeyRange};
 use crate::actor::StoreError;
 use crate::actor::step::StepNumber;
 use crate::base::rng::Rng;
@@ -22,6 +22,9 @@ pub(super) const KEY_BYTES: usize = 1024;
 
 /// Counted per entry, so that a size limit also bounds their number.
 const OVERHEAD: usize = 128;
+
+/// The first part of a read passes over this many more removals than the read has entries to return.
+const SPARE_REMOVALS: usize = 16;
 
 pub(super) fn entry_size(key: &[u8], value: Option<&Bytes>) -> usize {
     key.len() + value.map_or(0, Bytes::len) + OVERHEAD
@@ -109,8 +112,8 @@ struct Known {
     keys: Vec<KeyState>,
     /// Set if the store may have more entries.
     prefix: Option<Bytes>,
-    /// The read must pass over uncommitted removals.
-    has_removals: bool,
+    /// The uncommitted removals among `keys`, which the read must pass over.
+    removed: Vec<Bytes>,
 }
 
 impl Contents {
@@ -152,17 +155,19 @@ impl Contents {
         None
     }
 
-    fn known(&self, range: &KeyRange) -> Known {
+    /// If the result has `most_removals`, it covers the range only up to the last of them.
+    fn known(&self, range: &KeyRange, most_removals: usize) -> Known {
         if self.cache.entries() == self.len {
             return Known {
-                keys: range.select(self.cache.values(), Option::clone),
+                keys: range.select(self.cache.values(), Option::clone, usize::MAX),
                 prefix: None,
-                has_removals: false,
+                removed: Vec::new(),
             };
         }
-        let keys = range.select(&self.changes, |change| change.value.clone());
+        let keys = range.select(&self.changes, |change| change.value.clone(), most_removals);
+        let removals = keys.iter().filter(|it| it.value.is_none());
         Known {
-            has_removals: keys.iter().any(|it| it.value.is_none()),
+            removed: removals.map(|it| it.key.clone()).collect(),
             keys,
             prefix: self.prefix.clone().filter(|_| self.has_records),
         }
@@ -287,18 +292,41 @@ impl RawCollection {
 
     /// Returns the entries in `range` without caching them.
     async fn read(&self, mut range: KeyRange) -> Vec<Entry> {
+        let mut found = Found::new(&range);
+        let mut spare = SPARE_REMOVALS;
         range.skip_gaps(&self.0.lock().gaps);
-        if range.is_empty() {
-            return Vec::new();
+        while !range.is_empty() {
+            let most_removals = range.limit.saturating_add(spare);
+            let rest = self.read_part(range, most_removals, &mut found).await;
+            let Some(rest) = rest else { break };
+            range = rest;
+            range.limit = found.missing();
+            // Removals that no read has passed yet need few requests if the parts grow.
+            if !range.skip_gaps(&self.0.lock().gaps) {
+                spare = spare.saturating_mul(4);
+            }
         }
+        found.entries
+    }
+
+    /// Reads `range` until it has passed `most_removals`, and returns the rest of it, if there is any.
+    async fn read_part(
+        &self,
+        mut range: KeyRange,
+        most_removals: usize,
+        found: &mut Found,
+    ) -> Option<KeyRange> {
         // A change may be confirmed and forgotten after the store has read its page, so the changes
         // are copied first. None is added meanwhile, because the caller borrows the collection.
-        let known = self.0.lock().known(&range);
-        let entries = or_cancel(range.read(known.keys, known.prefix).await).await;
-        if known.has_removals {
-            range.add_gap(entries.first(), &mut self.0.lock().gaps);
-        }
-        entries
+        let known = self.0.lock().known(&range, most_removals);
+        let last_removal = known.removed.get(most_removals - 1);
+        let rest = last_removal.map(|key| range.split_after(key));
+
+        let earlier = found.entries.len();
+        or_cancel(range.read(known.keys, known.prefix, found).await).await;
+        let entries = found.entries.get(earlier..).unwrap_or_default();
+        range.add_gaps(&known.removed, entries, &mut self.0.lock().gaps);
+        rest
     }
 
     #[cfg(feature = "cluster")]

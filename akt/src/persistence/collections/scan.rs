@@ -1,4 +1,8 @@
 //! Reads a range of keys by merging the uncommitted changes with the store's pages.
+//!
+//! A read first copies the changes that can affect its result. It cannot tell which removals it will reach, because
+//! that depends on the store's records. So it copies only some, reads the part of the range up to the last of them,
+//! and continues beyond the [gap](super::gaps) there if it needs more entries.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -22,12 +26,13 @@ pub(super) struct Entry {
 }
 
 /// Selects the first `limit` entries from `start` to before `end`.
+#[derive(Clone)]
 pub(super) struct KeyRange {
     start: Bytes,
     end: Option<Bytes>,
     is_reversed: bool,
     keeps_values: bool,
-    limit: usize,
+    pub(super) limit: usize,
 }
 
 /// Returns the lowest bound above `key`.
@@ -87,24 +92,55 @@ impl KeyRange {
         self.limit == 0 || *self.end.as_ref().unwrap_or(&above_all()) <= self.start
     }
 
-    /// Leaves out the gaps at the two ends of the range.
-    pub(super) fn skip_gaps(&mut self, gaps: &Gaps) {
-        if let Some(end) = gaps.end_above(&self.start) {
-            self.start = end.clone();
+    /// Leaves out the gaps at the two ends of the range. Returns `true` if there were any.
+    pub(super) fn skip_gaps(&mut self, gaps: &Gaps) -> bool {
+        let start = gaps.end_above(&self.start);
+        let end = gaps.start_below(self.end.as_ref().unwrap_or(&above_all()));
+        if let Some(start) = start {
+            self.start = start.clone();
         }
-        if let Some(start) = gaps.start_below(self.end.as_ref().unwrap_or(&above_all())) {
-            self.end = Some(start.clone());
+        if let Some(end) = end {
+            self.end = Some(end.clone());
         }
+        start.is_some() || end.is_some()
     }
 
-    /// Notes that the range has no entry before `first`, which is the first one that it has returned.
-    pub(super) fn add_gap(&self, first: Option<&Entry>, gaps: &mut Gaps) {
-        let start = self.start.clone();
-        let end = self.end.clone().unwrap_or_else(above_all);
-        match first {
-            None => gaps.add(start, end),
-            Some(first) if self.is_reversed => gaps.add(after(&first.key), end),
-            Some(first) => gaps.add(start, first.key.clone()),
+    /// Ends the range with `key`, in the order in which it is read, and returns the rest.
+    pub(super) fn split_after(&mut self, key: &Bytes) -> Self {
+        let mut rest = self.clone();
+        if self.is_reversed {
+            self.start = key.clone();
+            rest.end = Some(key.clone());
+        } else {
+            rest.start = after(key);
+            self.end = Some(rest.start.clone());
+        }
+        rest
+    }
+
+    /// Notes the gaps around the `removed` keys. A read of the range has returned the `entries`, and both
+    /// are in its order.
+    pub(super) fn add_gaps(&self, removed: &[Bytes], entries: &[Entry], gaps: &mut Gaps) {
+        let mut previous = None;
+        for key in removed {
+            let position = entries.partition_point(|entry| self.precedes(&entry.key, key));
+            // The read has not got beyond its last entry.
+            if position == self.limit {
+                return;
+            }
+            if previous.replace(position) == Some(position) {
+                continue;
+            }
+            let earlier = position.checked_sub(1).and_then(|it| entries.get(it));
+            let later = entries.get(position);
+            let (below, above) = if self.is_reversed {
+                (later, earlier)
+            } else {
+                (earlier, later)
+            };
+            let start = below.map_or_else(|| self.start.clone(), |entry| after(&entry.key));
+            let end = above.map(|entry| &entry.key).or(self.end.as_ref());
+            gaps.add(start, end.cloned().unwrap_or_else(above_all));
         }
     }
 
@@ -116,17 +152,19 @@ impl KeyRange {
         }
     }
 
-    /// Returns the keys of `map` that can affect the result, in order. The range must not be empty.
+    /// Returns the keys of `map` that can affect the result, in order, until they include `most_removals`.
+    /// The range must not be empty.
     pub(super) fn select<T>(
         &self,
         map: &BTreeMap<Bytes, T>,
         value_of: fn(&T) -> Option<Bytes>,
+        most_removals: usize,
     ) -> Vec<KeyState> {
         let end = self.end.as_ref().map_or(Bound::Unbounded, Bound::Excluded);
         let mut rest = map.range::<Bytes, _>((Bound::Included(&self.start), end));
         let mut selected = Vec::new();
         let mut entries = 0;
-        while entries < self.limit {
+        while entries < self.limit && selected.len() - entries < most_removals {
             let next = if self.is_reversed {
                 rest.next_back()
             } else {
@@ -153,20 +191,15 @@ impl KeyRange {
         range
     }
 
-    /// Returns the entries, of which the `known` ones override the records that have `prefix`.
+    /// Adds the entries to `found`. The `known` ones override the records that have `prefix`.
     pub(super) async fn read(
         &self,
         known: Vec<KeyState>,
         prefix: Option<Bytes>,
-    ) -> Result<Vec<Entry>, StoreError> {
+        found: &mut Found,
+    ) -> Result<(), StoreError> {
         let removed = known.iter().filter(|it| it.value.is_none()).count();
         let mut known = known.into_iter().peekable();
-        let mut found = Found {
-            entries: Vec::new(),
-            bytes: 0,
-            limit: self.limit,
-            keeps_values: self.keeps_values,
-        };
         if let Some(prefix) = prefix {
             let entity = Entity::owner_of(&prefix)?;
             let mut rest = Some(self.records(entity.id.clone(), &prefix, removed));
@@ -187,19 +220,33 @@ impl KeyRange {
                 }
             }
         }
-        known.try_for_each(|later| found.add(later))?;
-        Ok(found.entries)
+        known.try_for_each(|later| found.add(later))
     }
 }
 
-struct Found {
-    entries: Vec<Entry>,
+/// The result of a read, from the parts of its range so far.
+pub(super) struct Found {
+    pub(super) entries: Vec<Entry>,
     bytes: usize,
     limit: usize,
     keeps_values: bool,
 }
 
 impl Found {
+    pub(super) fn new(range: &KeyRange) -> Self {
+        Self {
+            entries: Vec::new(),
+            bytes: 0,
+            limit: range.limit,
+            keeps_values: range.keeps_values,
+        }
+    }
+
+    /// Returns how many more entries the result may have.
+    pub(super) fn missing(&self) -> usize {
+        self.limit - self.entries.len()
+    }
+
     fn is_full(&self) -> bool {
         self.entries.len() == self.limit
     }
