@@ -2,6 +2,7 @@
 //!
 //! Only the saga's function knows the types of its steps, so the check replays it. That takes no step.
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
 use super::host::Stored;
@@ -40,7 +41,7 @@ pub(super) fn embedded<S: Saga>() -> Embedded {
             ];
             with_signals(&own, S::SIGNALS)
         },
-        check: |check, saga| {
+        check: |check, saga, stored| {
             let readers = Readers {
                 kind: Kind {
                     checks_all_results: true,
@@ -50,7 +51,7 @@ pub(super) fn embedded<S: Saga>() -> Embedded {
                 output: <S::Output as Wire>::check_named,
                 error: <S::Error as Wire>::check_named,
             };
-            readers.check(check, saga)
+            readers.check(check, saga, stored)
         },
     }
 }
@@ -81,9 +82,9 @@ impl Readers {
         mut self,
         check: &'a ValueCheck,
         saga: &'a StoredEntity,
+        stored: Bytes,
     ) -> BoxFuture<'a, Finding> {
         Box::pin(async move {
-            let stored = saga.encoded_state().await?.unwrap_or_default();
             let Ok(Stored { state, .. }) = format::decode(&stored) else {
                 return Ok(None);
             };

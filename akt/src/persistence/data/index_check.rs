@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 
+use super::index_checksums::{Checksums, KindChecksums};
 use super::index_comparison::{IndexComparison, Verdict};
 use super::schema::Extent;
 use super::{DataError, StoredKind};
@@ -14,13 +15,18 @@ use crate::persistence::index::IndexSpec;
 use crate::persistence::store::ListedEntity;
 
 impl StoredKind {
-    pub(super) async fn index_problem(&self, extent: Extent) -> Result<Option<String>, StoreError> {
+    pub(super) async fn index_problem(
+        &self,
+        extent: Extent,
+        mut checksums: KindChecksums,
+    ) -> Result<Option<String>, StoreError> {
         for index in self.types.options().indexes() {
             // An optional index runs no user code.
             if index.is_optional {
                 continue;
             }
-            let problems = Box::pin(self.problems_in(index, extent)).await?;
+            let checksums = checksums.take(index);
+            let problems = Box::pin(self.problems_in(index, extent, checksums)).await?;
             if !problems.is_empty() {
                 let problems = problems.join("; ");
                 return Ok(Some(format!("in the index `{}`, {problems}", index.name)));
@@ -33,9 +39,13 @@ impl StoredKind {
         &self,
         index: &IndexSpec,
         extent: Extent,
+        checksums: Option<Checksums>,
     ) -> Result<Vec<String>, StoreError> {
         let reads_all = matches!(extent, Extent::Everything);
         let mut comparison = IndexComparison::new(self, index);
+        if let Some(checksums) = checksums {
+            comparison.skip_matching(checksums).await?;
+        }
         let verdict = if reads_all {
             loop {
                 if let Some(verdict) = comparison.step().await? {

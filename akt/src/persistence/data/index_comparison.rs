@@ -2,13 +2,14 @@
 
 use bytes::Bytes;
 
+use super::index_checksums::Checksums;
 use super::{DataError, StoredKind, read};
 use crate::actor::{StoreError, StoreErrorKind};
-use crate::base::limits::INDEX_PROBLEMS;
+use crate::base::limits::{INDEX_PROBLEMS, STORE_PAGE};
 use crate::persistence::index::{IndexSpec, has_entry, hashed_name};
 use crate::persistence::store::{
-    FillValue, IndexId, IndexRow, IndexScan, IndexState, ListedEntity, ScannedIndex,
-    SecondaryIndexStore, ValueRange,
+    FillValue, IndexId, IndexRow, IndexScan, IndexState, ScannedIndex, SecondaryIndexStore,
+    ValueRange,
 };
 
 /// How many grains or entries one step or the sample compares.
@@ -43,6 +44,8 @@ pub(crate) struct IndexComparison<'a> {
     spec: &'a IndexSpec,
     id: IndexId,
     remaining: Remaining,
+    /// Without these, every grain is compared.
+    checksums: Option<Checksums>,
     /// A grain that was compared has no value, so the index may have an entry too many.
     has_grain_without_value: bool,
     /// Names the first grains that share a unique value. They got it without a claim: from a host with
@@ -57,6 +60,7 @@ impl<'a> IndexComparison<'a> {
             spec,
             id: IndexId::new(kind.types.name(), spec.stored_name()),
             remaining: Remaining::Grains(Bytes::new()),
+            checksums: None,
             has_grain_without_value: false,
             duplicates: Vec::new(),
         }
@@ -83,6 +87,34 @@ impl<'a> IndexComparison<'a> {
             from = [&*row.value, &[0]].concat().into();
         }
         Ok(Verdict::Matches)
+    }
+
+    /// Scans the index, so that the steps can skip the grains whose entries match the `checksums` of their values.
+    pub(super) async fn skip_matching(
+        &mut self,
+        mut checksums: Checksums,
+    ) -> Result<(), StoreError> {
+        let mut after = None;
+        loop {
+            let Entries { id, found, .. } = self.entries(Bytes::new(), after, STORE_PAGE).await?;
+            // Only an encrypted store can compute the hashes that its entries hold.
+            let is_hashed = id != self.id;
+            if is_hashed || found.state != IndexState::Complete {
+                return Ok(());
+            }
+            for row in &found.rows {
+                checksums.subtract_entry(row);
+            }
+            after = found.rows.get(STORE_PAGE - 1).cloned();
+            if after.is_none() {
+                self.checksums = Some(checksums);
+                return Ok(());
+            }
+        }
+    }
+
+    fn may_differ(&self, key: &[u8]) -> bool {
+        self.checksums.as_ref().is_none_or(|it| it.may_differ(key))
     }
 
     /// Compares the next page. It can be repeated after an error.
@@ -116,7 +148,8 @@ impl<'a> IndexComparison<'a> {
 
     async fn compare_grains(&mut self, from: &[u8]) -> Result<Option<Verdict>, StoreError> {
         let mut page = self.kind.rows(from).await?;
-        page.items.retain(ListedEntity::exists);
+        page.items
+            .retain(|row| row.exists() && self.may_differ(&row.key));
         for row in page.items.iter().take(PAGE) {
             if let Some(verdict) = self.compare_grain(&row.key).await? {
                 return Ok(Some(verdict));
@@ -180,6 +213,9 @@ impl<'a> IndexComparison<'a> {
             return Ok(Some(Verdict::Incomplete));
         }
         for IndexRow { value, key } in &found.rows {
+            if !self.may_differ(key) {
+                continue;
+            }
             let Some(loaded) = self.load_value(key).await? else {
                 continue;
             };

@@ -32,8 +32,8 @@ impl StoredEntity {
         index: &IndexSpec,
     ) -> Result<Option<FillValue>, DataError> {
         let load = Box::pin(async {
-            let (row, replica) = self.load_current().await?;
-            self.value_in(index, &row, replica)
+            let (row, mut replica) = self.load_current().await?;
+            self.value_in(index, &row, &mut replica)
         });
         self.kind.run_user_code(load).await
     }
@@ -44,11 +44,12 @@ impl StoredEntity {
         index: &IndexSpec,
     ) -> Result<Option<FillValue>, DataError> {
         let load = Box::pin(async {
-            let (row, replica) = self.load_current().await?;
-            let value = self.value_in(index, &row, replica)?;
-            let second = self.load(&row, row.last_event).await?;
+            let (row, mut replica) = self.load_current().await?;
+            let value = self.value_in(index, &row, &mut replica)?;
+            drop(replica);
+            let mut second = self.load(&row, row.last_event).await?;
             // A write may have deleted the events since the first load.
-            if second.problem.is_none() && self.value_in(index, &row, second)? != value {
+            if second.problem.is_none() && self.value_in(index, &row, &mut second)? != value {
                 return Err(DataError::Invalid(UNSTABLE.to_owned()));
             }
             Ok(value)
@@ -56,11 +57,11 @@ impl StoredEntity {
         self.kind.run_user_code(load).await
     }
 
-    fn value_in(
+    pub(super) fn value_in(
         &self,
         index: &IndexSpec,
         row: &Activation,
-        mut replica: Replica,
+        replica: &mut Replica,
     ) -> Result<Option<FillValue>, DataError> {
         if let Some(problem) = &replica.problem {
             return Err(DataError::Invalid(problem.to_string()));

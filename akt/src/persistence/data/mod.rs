@@ -13,6 +13,7 @@ mod expire;
 #[cfg(feature = "json")]
 mod headers;
 mod index_check;
+mod index_checksums;
 pub(crate) mod index_comparison;
 mod index_updates;
 mod index_value;

@@ -29,6 +29,7 @@ use self::programs::{Category, Program};
 use self::record::SchemaRecord;
 pub(crate) use self::tasks::TaskType;
 pub(crate) use self::values::{Embedded, Finding, ValueCheck};
+use super::index_checksums::KindChecksums;
 use super::{DataError, StoredEntity, StoredKind, read};
 use crate::actor::{ActorPath, StoreError};
 use crate::base::limits::STORE_PAGE;
@@ -59,6 +60,14 @@ pub(crate) enum Extent {
 impl Extent {
     fn is_late(self) -> bool {
         matches!(self, Self::Changes { deadline } if time::now() >= deadline)
+    }
+
+    /// Only a check that reads all grains compares the whole of each index.
+    fn index_checksums(self, kind: &StoredKind) -> KindChecksums {
+        match self {
+            Self::Changes { .. } => KindChecksums::default(),
+            Self::Everything => KindChecksums::of(kind),
+        }
     }
 
     /// Leaves half of the remaining time for a later part of the check.
@@ -177,6 +186,7 @@ impl StoredKind {
         let suspects_all = change.is_none();
         let change = change.unwrap_or_default();
         let reads_states = reads_all || change.affects_state;
+        let mut checksums = extent.index_checksums(self);
         let mut problem = self.key_problem(earlier.as_ref(), &current).await?;
         if problem.is_none() {
             let added = earlier
@@ -190,7 +200,7 @@ impl StoredKind {
                 suspects_all,
                 reads_all_entries: reads_all,
             };
-            problem = match self.scan(&check, extent).await? {
+            problem = match self.scan(&check, extent, &mut checksums).await? {
                 Scan::Found(problem) => Some(problem),
                 Scan::Complete => change.undeclared_in_use,
                 Scan::Partial => change.undeclared_in_use.or(change.undeclared),
@@ -203,7 +213,7 @@ impl StoredKind {
             problem = change.moved_map_key;
         }
         if problem.is_none() && reads_states {
-            problem = self.index_problem(extent).await?;
+            problem = self.index_problem(extent, checksums).await?;
         }
         let Some(problem) = problem else {
             return self.check_removals(earlier.as_ref(), extent).await;
@@ -244,18 +254,28 @@ impl StoredKind {
         )))
     }
 
-    async fn scan(&self, check: &ValueCheck, extent: Extent) -> Result<Scan, StoreError> {
+    async fn scan(
+        &self,
+        check: &ValueCheck,
+        extent: Extent,
+        checksums: &mut KindChecksums,
+    ) -> Result<Scan, StoreError> {
         let calls = self.scan_calls(check, extent.first_half()).await?;
         if matches!(calls, Scan::Found(_)) {
             return Ok(calls);
         }
-        Ok(match self.scan_grains(check, extent).await? {
+        Ok(match self.scan_grains(check, extent, checksums).await? {
             Scan::Complete => calls,
             grains => grains,
         })
     }
 
-    async fn scan_grains(&self, check: &ValueCheck, extent: Extent) -> Result<Scan, StoreError> {
+    async fn scan_grains(
+        &self,
+        check: &ValueCheck,
+        extent: Extent,
+        checksums: &mut KindChecksums,
+    ) -> Result<Scan, StoreError> {
         let samples_entries =
             self.types.options().has_collections && check.reads_states && !check.reads_all_entries;
         let mut scan = Scan::Complete;
@@ -278,8 +298,11 @@ impl StoredKind {
                 checked += 1;
                 let entity = self.entity(row.key.clone());
                 let found = self
-                    .run_user_code(check_grain(check, &entity, &row, extent))
+                    .run_user_code(check_grain(check, &entity, &row, extent, checksums))
                     .await;
+                if found.is_err() {
+                    checksums.mark_unknown(&row.key);
+                }
                 let is_sampled = row.has_records && (samples_entries || extent.is_late());
                 if is_sampled || found.is_err() {
                     scan = Scan::Partial;
@@ -324,22 +347,32 @@ impl StoredKind {
     }
 }
 
+/// Reads the grain's row once, for all parts of the check.
 async fn check_grain(
     check: &ValueCheck,
     entity: &StoredEntity,
-    row: &ListedEntity,
+    listed: &ListedEntity,
     extent: Extent,
+    checksums: &mut KindChecksums,
 ) -> Finding {
+    let embedded = entity.kind.types.embedded();
     let mut problem = None;
-    if row.exists() && check.reads_states {
-        problem = check.run(entity).await?;
+    if listed.exists() && (check.reads_states || embedded.is_some()) {
+        let row = entity.row().await?;
+        if check.reads_states {
+            problem = check.run(entity, &row).await?;
+        }
+        if problem.is_none()
+            && let Some(embedded) = embedded
+            && let Some(state) = &row.snapshot.state
+        {
+            problem = (embedded.check)(check, entity, state.clone()).await?;
+        }
+        if problem.is_none() {
+            checksums.add_grain(entity, &row).await;
+        }
     }
-    if problem.is_none()
-        && let Some(embedded) = entity.kind.types.embedded()
-    {
-        problem = (embedded.check)(check, entity).await?;
-    }
-    if problem.is_none() && row.has_records {
+    if problem.is_none() && listed.has_records {
         problem = check.replies(entity, extent).await?;
     }
     Ok(problem)

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::future::poll_fn;
 use std::pin::pin;
 
+use bytes::Bytes;
 use futures_util::future::BoxFuture;
 
 use super::added::AddedFields;
@@ -42,7 +43,8 @@ pub(crate) type Finding = Result<Option<String>, DataError>;
 #[derive(Clone, Copy)]
 pub(crate) struct Embedded {
     pub(crate) types: fn() -> Vec<WireType>,
-    pub(crate) check: for<'a> fn(&'a ValueCheck, &'a StoredEntity) -> BoxFuture<'a, Finding>,
+    /// Checks the values in an entity's encoded state.
+    pub(crate) check: for<'a> fn(&'a ValueCheck, &'a StoredEntity, Bytes) -> BoxFuture<'a, Finding>,
 }
 
 pub(crate) struct ValueCheck {
@@ -59,8 +61,7 @@ pub(crate) struct ValueCheck {
 
 impl ValueCheck {
     /// Describes the first value of `entity` that does not fit.
-    pub(super) async fn run(&self, entity: &StoredEntity) -> Result<Option<String>, DataError> {
-        let row = entity.row().await?;
+    pub(super) async fn run(&self, entity: &StoredEntity, row: &Activation) -> Finding {
         if let Some(problem) = self.state(entity, &row.snapshot).await? {
             return Ok(Some(problem));
         }
@@ -72,7 +73,7 @@ impl ValueCheck {
             return Ok(Some(error.detail().to_string()));
         }
         if entity.kind.types.options().has_collections {
-            let mut replica = entity.load(&row, row.snapshot.event).await?;
+            let mut replica = entity.load(row, row.snapshot.event).await?;
             if let Some(problem) = unstorable_entry(replica.grain.fields()) {
                 return Ok(Some(problem));
             }
@@ -83,7 +84,7 @@ impl ValueCheck {
                 }
             }
         }
-        self.events(entity, &row).await
+        self.events(entity, row).await
     }
 
     async fn state(
