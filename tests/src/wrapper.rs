@@ -35,6 +35,15 @@ pub trait Hooks: Send + Sync + 'static {
         inner.projections().timeline()
     }
 
+    /// Replaces [`EntryStore::range`].
+    fn range<'a>(
+        &'a self,
+        inner: &'a dyn Store,
+        range: RecordRange,
+    ) -> StoreFuture<'a, RecordPage> {
+        inner.range(range)
+    }
+
     /// Replaces [`Store::commit_transactions`].
     fn commit_transactions<'a>(
         &'a self,
@@ -161,9 +170,12 @@ impl IndexedStore for Wrapper {
 }
 
 impl EntryStore for Wrapper {
+    fn range(&self, range: RecordRange) -> StoreFuture<'_, RecordPage> {
+        self.run("range", 1, |inner| self.hooks.range(inner, range))
+    }
+
     forward! {
         std::convert::identity;
-        fn range<'a>(range: RecordRange) -> RecordPage;
         fn remove_ranges<'a>(ranges: Vec<RangeRemoval>) -> ();
     }
 }
