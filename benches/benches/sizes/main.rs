@@ -17,6 +17,7 @@
     reason = "a bench reads the machine's clock, prints, and stops at the first failure; its sizes are small"
 )]
 
+mod durable;
 mod local;
 
 use std::time::Duration;
@@ -63,7 +64,7 @@ fn main() {
         "{:28} {:>7} {:>12} {:>12} {:>7}",
         "workload", "size", "µs at 1 ×", "µs at 10 ×", "ratio"
     );
-    for workload in [local::WORKLOADS].into_iter().flatten() {
+    for workload in [local::WORKLOADS, durable::WORKLOADS].into_iter().flatten() {
         let name = workload.name;
         if filters.is_empty() || filters.iter().any(|filter| name.contains(filter.as_str())) {
             let [usual, large] = workload.measure();
