@@ -225,15 +225,17 @@ fn long_timeout_counts_from_the_send_however_late_it_is_awaited() {
         let awaited_late = task(async move {
             quick.double(1).timeout(60 * LIMIT).await.unwrap();
             let ask = blocked.double_late(1).timeout(LIMIT).into_future();
-            // The first sleep ends after any timer that the thread has kept.
-            tokio::time::sleep(LIMIT / 10).await;
-            tokio::time::sleep(LIMIT).await;
+            // The first of these ends after any timer that the thread has kept.
+            for limit in [LIMIT / 10, LIMIT] {
+                let later = blocked.double_late(1).timeout(limit).await;
+                assert_eq!(later, Err(AskError::Timeout));
+            }
             let outcome = tokio::time::timeout(LIMIT * 9 / 10, ask).await;
             assert_eq!(outcome, Ok(Err(AskError::Timeout)));
         });
         awaited_at_once.await;
         awaited_late.await;
-        latch.open(2);
+        latch.open(4);
     });
 }
 
