@@ -186,7 +186,7 @@ fn bound_holds(set: Option<usize>) {
         let make = move || {
             if of.made() > 0 {
                 builds.store(true, Ordering::Release);
-                gate.lock().unwrap().recv().unwrap();
+                gate.lock().unwrap().recv().unwrap_err();
             }
             of.cart()
         };
@@ -211,9 +211,8 @@ fn bound_holds(set: Option<usize>) {
             let cart = cart.clone();
             task(async move { cart.add(1).send().await.is_ok() })
         };
-        for _ in 0..10 {
-            open.send(()).unwrap();
-        }
+        // The actor is built again each time that it catches up with its backlog, so the gate must stay open.
+        drop(open);
         assert!(soon(waits).await);
         until("all are handled", || world.log.count("add 1") > bound + 1).await;
         soon(system.shutdown()).await;
