@@ -1,9 +1,9 @@
 //! Tells which [migrated](super::GrainKind::migrate) field a value from another release belongs to.
 //!
 //! `migrate` gets only a function, so a field's name is found by the address that the function returns for a grain.
-//! Values are matched by that name, and those that share a name or have none are matched by their order. A value whose
-//! name the receiver lacks is matched by its position, which allows a rename. Values that are matched by their order must
-//! [differ in their types](super::migration::Migration::check_names), so that a start notices a change of that order.
+//! `migrate_as` declares the name instead. Values are matched by their names, and those that share a name or have none are
+//! matched by their order. Those must [differ in their types](super::migration::Migration::check_names), so that a start
+//! notices a change of that order.
 
 use std::ops::Range;
 
@@ -15,7 +15,8 @@ pub struct FieldAddresses(Vec<(&'static str, Range<usize>)>);
 /// Identifies a migrated field.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Label<'a> {
-    /// The name of the grain's field. It is empty for a value behind a pointer, or in a grain without named fields.
+    /// The declared name, or that of the grain's field. A value behind a pointer, or in a grain without named fields, has
+    /// an empty name unless it declares one.
     pub(super) name: &'a [u8],
     /// The value is only a part of the named field.
     pub(super) is_part: bool,
@@ -45,14 +46,6 @@ impl FieldAddresses {
             None => Label::default(),
         }
     }
-
-    /// Returns `true` if the call that selected `sent` now selects another field, and not the same one under a new name.
-    pub(super) fn is_other_field(&self, sent: Label<'_>, own: Label<'_>) -> bool {
-        let still_exists = self.0.iter().any(|(name, _)| name.as_bytes() == sent.name);
-        // A part may have become a field of the grain.
-        let may_have_moved = sent.is_part && !own.is_part;
-        still_exists && !own.name.is_empty() && own.name != sent.name && !may_have_moved
-    }
 }
 
 impl Label<'_> {
@@ -64,19 +57,8 @@ impl Label<'_> {
 
 /// Returns the position in `own` for each of `sent`, if it has one.
 pub(super) fn match_labels(sent: &[Label<'_>], own: &[Label<'_>]) -> Vec<Option<usize>> {
-    let mut positions = Vec::new();
-    for (position, theirs) in sent.iter().enumerate() {
-        let is_replaced = own.get(position).is_some_and(|ours| {
-            count(sent, theirs.name) > count(own, theirs.name)
-                && count(own, ours.name) > count(sent, ours.name)
-        });
-        positions.push(is_replaced.then_some(position));
-    }
-
+    let mut positions = vec![None; sent.len()];
     for (position, ours) in own.iter().enumerate() {
-        if positions.contains(&Some(position)) {
-            continue;
-        }
         let mut candidates = sent.iter().zip(&mut positions);
         let found = candidates.find(|(theirs, slot)| slot.is_none() && theirs.name == ours.name);
         if let Some((_, slot)) = found {
@@ -84,10 +66,6 @@ pub(super) fn match_labels(sent: &[Label<'_>], own: &[Label<'_>]) -> Vec<Option<
         }
     }
     positions
-}
-
-fn count(labels: &[Label<'_>], name: &[u8]) -> usize {
-    labels.iter().filter(|label| label.name == name).count()
 }
 
 #[cfg(test)]
@@ -106,19 +84,19 @@ mod tests {
     }
 
     #[test]
-    fn value_is_matched_by_name_order_or_position() {
+    fn value_is_matched_by_name_and_order() {
         for (case, sent, own, expected) in [
             ("swapped", "ab", "ba", [Some(1), Some(0)]),
             ("inserted", "ab", "cab", [Some(1), Some(2)]),
-            ("renamed", "ab", "cb", [Some(0), Some(1)]),
+            ("replaced", "ab", "cb", [None, Some(1)]),
             ("removed", "ab", "b", [None, Some(0)]),
             ("removed and added", "ab", "bc", [None, Some(0)]),
             ("parts", "ss", "asss", [Some(1), Some(2)]),
-            ("part became a field", "ss", "as", [Some(0), Some(1)]),
-            ("field became a part", "as", "ss", [Some(0), Some(1)]),
+            ("part became a field", "ss", "as", [Some(1), None]),
+            ("field became a part", "as", "ss", [None, Some(0)]),
             ("unnamed", "**", "***", [Some(0), Some(1)]),
             ("unnamed and swapped", "*a", "a*", [Some(1), Some(0)]),
-            ("boxed", "ab", "*b", [Some(0), Some(1)]),
+            ("boxed", "ab", "*b", [None, Some(1)]),
         ] {
             let positions = match_labels(&labels(sent), &labels(own));
             assert_eq!(positions, expected, "{case}");
@@ -140,10 +118,5 @@ mod tests {
         assert!(count.name == b"count" && !count.is_part);
         assert!(part.name == b"pair" && part.is_part);
         assert!(boxed.name.is_empty());
-
-        assert!(fields.is_other_field(count, part));
-        assert!(!fields.is_other_field(part, count));
-        assert!(!fields.is_other_field(count, boxed));
-        assert!(!fields.is_other_field(boxed, count));
     }
 }

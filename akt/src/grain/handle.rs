@@ -599,7 +599,7 @@ pub enum GrainsError {
         /// The type of the values, and the fix.
         problem: String,
     },
-    /// The node could not read a [migrated](GrainKind::migrate) field of a running node's grains.
+    /// The node could not read a [migrated](GrainKind::migrate) field of a running node's grains, or may have renamed it.
     #[error(
         "`{name}` would lose the state that {host} hands off: {problem} (to give that state up, set \
          AKT_ACCEPT_SCHEMA='{name}')"

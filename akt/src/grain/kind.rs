@@ -516,24 +516,46 @@ impl<G: Grain> GrainKind<G> {
     /// message. The node [fails to start](super::GrainsError::MigratedCodec) if a codec, `via(… = serde)` or
     /// `via(… = text)` writes a part of it.
     ///
-    /// Call this once for each field, and add a new one last. Releases match the fields by their names in the grain,
-    /// and a renamed field by the position of its call. Several parts of one field are matched by the order of their
+    /// Call this once for each field. Releases match the fields by their names in the grain, so use
+    /// [`migrate_as`](Self::migrate_as) for a renamed one. Several parts of one field are matched by the order of their
     /// calls, and so are the fields that are behind a pointer or in a tuple struct. Two such values must not have the
     /// same type, or the node [fails to start](super::GrainsError::MigratedWithoutName). If the kind has a factory,
     /// each activation fails instead. A grain keeps the fields of a later release, at any depth, and takes them along
     /// in its next handoff.
     ///
-    /// A node fails to start if its types cannot read every value of a running host's types, unless its types have
-    /// run in the cluster before.
+    /// A node [fails to start](super::GrainsError::MigratedType) if its types cannot read every value of a running host's
+    /// types, or if it has both lost and gained a migrated value, unless its release has run in the cluster before. To
+    /// learn the names of its fields, a starting node creates one grain and drops it. A factory gets the key of a grain that
+    /// has run in the cluster.
     ///
     /// If the state exceeds the message size limit, or a field cannot be serialized or deserialized, an error is
     /// logged and the factory's value takes its place. Passivation, failures and crashes do not keep the state.
     #[track_caller]
-    pub fn migrate<S: Wire>(mut self, state: fn(&mut G) -> &mut S) -> Self {
+    pub fn migrate<S: Wire>(self, state: fn(&mut G) -> &mut S) -> Self {
+        self.add_migrated(None, state)
+    }
+
+    /// Like [`migrate`](Self::migrate), but releases match the value by `name` instead of by its field's name.
+    ///
+    /// After you rename a field, or move a value to another field, pass the name that it had, and keep that in later
+    /// releases. A part of a field had the name of that field. A value behind a pointer or in a tuple struct had the
+    /// name `""`.
+    #[track_caller]
+    pub fn migrate_as<S: Wire>(self, name: &'static str, state: fn(&mut G) -> &mut S) -> Self {
+        self.add_migrated(Some(name), state)
+    }
+
+    #[track_caller]
+    fn add_migrated<S: Wire>(
+        mut self,
+        name: Option<&'static str>,
+        state: fn(&mut G) -> &mut S,
+    ) -> Self {
         let new = || Migration::new(field_addresses::<G>);
         let migration = self.erased.migration.get_or_insert_with(new);
         migration.fields.push(MigratedField {
             ty: WireType::of::<S>(),
+            name,
             location: std::panic::Location::caller(),
             read: S::check_named,
             locate: Box::new(move |grain| memory_of::<S>(state(typed(grain)))),

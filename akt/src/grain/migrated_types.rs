@@ -1,20 +1,25 @@
 //! Refuses the start of a node that could not read the [migrated](super::GrainKind::migrate) fields of the running
-//! nodes' grains, that has renamed their kind, or that migrates a value whose format akt cannot examine.
+//! nodes' grains, that may have renamed one of them or their kind, or that migrates a value whose format akt cannot examine.
 //!
-//! Those fields are in no store, so the running nodes describe their types. Each also remembers the types of the
-//! nodes that it has started beside. Types that have run in the cluster pass, which allows a restart and a rollback.
+//! Those fields are in no store, so the running nodes describe their names and types. Each also remembers those of the
+//! nodes that it has started beside. Fields that have run in the cluster pass, which allows a restart and a rollback.
 //! A rollback may fail to read a value, for which its node logs an error.
+//!
+//! Only a grain shows the names, and a factory needs a key, so the running nodes also send one. If they have none, no
+//! grain of the kind has run yet, and only the types are compared.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::proto::{MigratedKind, Request, Response};
-use super::{GrainsBuilder, GrainsError, executable};
+use super::migration::Migration;
+use super::proto::{MigratedFields, MigratedKind, Request, Response};
+use super::service::Service;
+use super::{GrainsBuilder, GrainsError, Registration, executable};
 use crate::base::join::join_all;
 use crate::base::{panic, time};
 use crate::cluster::Cluster;
 use crate::remote::NodeId;
-use crate::wire::{TypeShape, is_same_type_name};
+use crate::wire::{KindId, TypeShape, is_same_type_name};
 
 /// How long a start waits for a member. One that does not reply may have crashed, and is skipped.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -27,64 +32,92 @@ impl GrainsBuilder {
         self.check_migrated_codecs()?;
         self.check_migrated_names()?;
 
-        let mut own = Vec::new();
-        for kind in &self.kinds {
-            if let Some(migration) = &kind.migration {
-                if let Some(id) = executable::id().await {
-                    migration.executable.get_or_init(|| id);
-                }
-                let types = MigratedKind {
-                    name: kind.name().text.to_owned(),
-                    similar: Vec::new(),
-                    fields: migration.types().map(TypeShape::of).collect(),
-                    earlier: Vec::new(),
-                    has_removed_field: false,
-                };
-                own.push((kind.name().text, types));
-            }
-        }
-        if own.is_empty() {
+        if self.kinds.iter().all(|kind| kind.migration.is_none()) {
             return Ok(self);
         }
 
+        let executable = executable::id().await;
         let running = ask_members(&self.cluster).await;
-        for (name, mut types) in own {
-            let hosts: Vec<_> = running.iter().filter(|(_, it)| it.name == name).collect();
-            types.similar = self.check_for_rename(name, &types, &running)?;
-            let current = hosts.iter().map(|(_, host)| &host.fields);
-            let earlier = hosts.iter().flat_map(|(_, host)| &host.earlier);
-            let mut has_run = false;
-            for fields in current.chain(earlier) {
-                if *fields == types.fields {
-                    has_run = true;
-                } else if types.earlier.len() < EARLIER_RELEASES && !types.earlier.contains(fields)
-                {
-                    types.earlier.push(fields.clone());
+        for kind in &self.kinds {
+            if let Some(migration) = &kind.migration {
+                if let Some(id) = executable {
+                    migration.executable.get_or_init(|| id);
                 }
+                let checked = self.check_migrated_kind(kind, migration, &running)?;
+                self.hosting.migrated.push(checked);
             }
-
-            types.has_removed_field = hosts.iter().any(|(_, host)| {
-                if has_run {
-                    host.fields == types.fields && host.has_removed_field
-                } else {
-                    host.fields.len() > types.fields.len()
-                }
-            });
-
-            if !has_run && !self.accepted.contains(name) {
-                for (node, host) in hosts {
-                    if let Some(problem) = problem_reading(&types.fields, &host.fields) {
-                        return Err(GrainsError::MigratedType {
-                            name,
-                            host: node.addr,
-                            problem,
-                        });
-                    }
-                }
-            }
-            self.hosting.migrated.push(types);
         }
         Ok(self)
+    }
+
+    /// Compares a kind with its running hosts, and returns what this node tells the nodes that start later.
+    fn check_migrated_kind(
+        &self,
+        kind: &Registration,
+        migration: &Migration,
+        running: &[(NodeId, MigratedKind)],
+    ) -> Result<MigratedKind, GrainsError> {
+        let name = kind.name().text;
+        let hosts: Vec<_> = running.iter().filter(|(_, it)| it.name == name).collect();
+        for key in hosts
+            .iter()
+            .filter_map(|(_, host)| host.sample_key.as_ref())
+        {
+            adopt_sample_key(kind, migration, key);
+        }
+        let mut own = MigratedKind {
+            name: name.to_owned(),
+            similar: Vec::new(),
+            fields: MigratedFields {
+                types: migration.types().map(TypeShape::of).collect(),
+                names: migration.names.get().cloned(),
+            },
+            earlier: Vec::new(),
+            has_removed_field: false,
+            sample_key: None,
+        };
+        own.similar = self.check_for_rename(name, &own, running)?;
+
+        let current = hosts.iter().map(|(_, host)| &host.fields);
+        let earlier = hosts.iter().flat_map(|(_, host)| &host.earlier);
+        let mut has_run = false;
+        let mut may_have_run = false;
+        for fields in current.chain(earlier) {
+            may_have_run |= own.fields.may_equal(fields);
+            if *fields == own.fields {
+                has_run = true;
+            } else if own.earlier.len() < EARLIER_RELEASES && !own.earlier.contains(fields) {
+                own.earlier.push(fields.clone());
+            }
+        }
+
+        own.has_removed_field = hosts.iter().any(|(_, host)| {
+            if may_have_run {
+                own.fields.may_equal(&host.fields) && host.has_removed_field
+            } else {
+                host.fields.types.len() > own.fields.types.len()
+                    || !host.fields.names_missing_in(&own.fields).is_empty()
+            }
+        });
+
+        if has_run || self.accepted.contains(name) {
+            return Ok(own);
+        }
+        for (node, host) in hosts {
+            // A release whose names are unknown vouches only for its types.
+            let mut problem = own.fields.problem_matching(&host.fields);
+            if problem.is_none() && !may_have_run {
+                problem = own.fields.problem_reading(&host.fields);
+            }
+            if let Some(problem) = problem {
+                return Err(GrainsError::MigratedType {
+                    name,
+                    host: node.addr,
+                    problem,
+                });
+            }
+        }
+        Ok(own)
     }
 
     /// Only a grain shows the names of its migrated values. If that needs a key, each activation does this check.
@@ -92,10 +125,13 @@ impl GrainsBuilder {
         for kind in &self.kinds {
             if let Some(migration) = &kind.migration
                 && let Some(sample) = kind.sample
-                && migration.needs_names()
             {
                 // An activation reports a panic.
-                let checked = panic::catch(|| migration.check_names(&mut *sample()));
+                let checked = panic::catch(|| {
+                    let mut grain = sample();
+                    migration.learn_names(&mut *grain);
+                    migration.check_names(&mut *grain)
+                });
                 if let Ok(Err(problem)) = checked.map_err(panic::discard) {
                     let name = kind.name().text;
                     return Err(GrainsError::MigratedWithoutName { name, problem });
@@ -158,8 +194,101 @@ impl GrainsBuilder {
     }
 }
 
-/// Says why a node with the fields `own` would lose or misread one of the fields `sent`.
-fn problem_reading(own: &[TypeShape], sent: &[TypeShape]) -> Option<String> {
+impl Service {
+    /// Describes the migrated fields of this node's kinds, with what their activations have shown since the start.
+    pub(super) fn describe_migrated_types(&self) -> Response {
+        let mut kinds = self.coordinator().hosting.migrated.clone();
+        for described in &mut kinds {
+            if let Some(host) = self.hosts.get(&KindId::of(&described.name))
+                && let Some(kind) = &host.kind
+                && let Some(migration) = &kind.migration
+            {
+                described.fields.names = migration.names.get().cloned();
+                described.sample_key = migration.sample_key.get().cloned();
+            }
+        }
+        Response::MigratedTypes(kinds)
+    }
+}
+
+/// Keeps a running host's key if the kind can decode it, and calls the factory with it if the names are still unknown.
+fn adopt_sample_key(kind: &Registration, migration: &Migration, key: &[u8]) {
+    let adopted = panic::catch(|| {
+        if let Ok(decoded) = (kind.vtable.decode_key)(key) {
+            if migration.names.get().is_none() {
+                migration.learn_names(&mut *(kind.factory)(decoded.value()));
+            }
+            migration.sample_key.get_or_init(|| key.to_vec());
+        }
+    });
+    // An activation reports a panic.
+    adopted.unwrap_or_else(panic::discard);
+}
+
+impl MigratedFields {
+    /// Like `==`, but unknown names equal any others.
+    fn may_equal(&self, other: &Self) -> bool {
+        self.types == other.types
+            && (self.names == other.names || self.names.is_none() || other.names.is_none())
+    }
+
+    /// Returns the names of the values that have no counterpart in `other`, or none if either side's names are unknown.
+    fn names_missing_in(&self, other: &Self) -> Vec<&str> {
+        let (Some(own), Some(others)) = (&self.names, &other.names) else {
+            return Vec::new();
+        };
+        let mut missing: Vec<_> = own.iter().map(String::as_str).collect();
+        for name in others {
+            if let Some(position) = missing.iter().position(|it| *it == name.as_str()) {
+                missing.remove(position);
+            }
+        }
+        missing
+    }
+
+    fn types_named(&self, name: &str) -> Vec<TypeShape> {
+        let fields = self.names.iter().flatten().zip(&self.types);
+        let named = fields.filter(|(it, _)| it.as_str() == name);
+        named.map(|(_, ty)| ty.clone()).collect()
+    }
+
+    /// Reports a lost value together with a gained one, because a rename cannot be told from a replacement.
+    fn problem_matching(&self, sent: &Self) -> Option<String> {
+        let lost = sent.names_missing_in(self);
+        let gained = self.names_missing_in(sent);
+        let old = lost.first()?;
+        if gained.is_empty() {
+            return None;
+        }
+        Some(format!(
+            "it has lost the migrated {} and gained {}; keep the name of a renamed or moved value, as in \
+             `migrate_as({old:?}, …)`, or make the addition and the removal in two releases",
+            list_names(&lost),
+            list_names(&gained),
+        ))
+    }
+
+    /// Says why a node with these fields would fail to read, or misread, one of the fields `sent`.
+    fn problem_reading(&self, sent: &Self) -> Option<String> {
+        let (Some(_), Some(names)) = (&self.names, &sent.names) else {
+            return problem_reading_in_order(&self.types, &sent.types);
+        };
+        names.iter().find_map(|name| {
+            problem_reading_in_order(&self.types_named(name), &sent.types_named(name))
+        })
+    }
+}
+
+fn list_names(names: &[&str]) -> String {
+    let quoted = names.iter().map(|name| match *name {
+        "" => "`(unnamed)`".to_owned(),
+        name => format!("`{name}`"),
+    });
+    quoted.collect::<Vec<_>>().join(", ")
+}
+
+/// Says why the types `own` would lose or misread one of the values `sent`, if only their order tells those apart.
+fn problem_reading_in_order(own: &[TypeShape], sent: &[TypeShape]) -> Option<String> {
     if is_reordered(own, sent) {
         let problem = "it migrates its fields in another order; keep the order of the calls of `migrate`, and add a new one last";
         return Some(problem.to_owned());
@@ -170,8 +299,7 @@ fn problem_reading(own: &[TypeShape], sent: &[TypeShape]) -> Option<String> {
         return Some(problem);
     }
 
-    // The start has no grain that would show the names. Among fields without one, removing any but the last would
-    // shift the others.
+    // Removing any value but the last would shift the others.
     let last = own.last()?;
     let mut surplus = sent.iter().skip(own.len());
     let may_have_shifted = surplus.any(|sent| last.problem_reading(sent).is_none());
@@ -190,8 +318,9 @@ fn is_reordered(own: &[TypeShape], sent: &[TypeShape]) -> bool {
 
 /// Unrelated kinds often migrate the same standard type, so only a shared message is evidence.
 fn resembles(first: &MigratedKind, second: &MigratedKind) -> bool {
+    let types = &first.fields.types;
     is_same_type_name(&first.name, &second.name)
-        || (first.fields == second.fields && first.fields.iter().any(TypeShape::has_message))
+        || (*types == second.fields.types && types.iter().any(TypeShape::has_message))
 }
 
 async fn ask_members(cluster: &Cluster) -> Vec<(NodeId, MigratedKind)> {

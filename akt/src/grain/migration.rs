@@ -34,12 +34,18 @@ pub(super) struct Migration {
     pub(super) fields: Vec<MigratedField>,
     /// The ID of the executable. The start sets it, if the executable can be read.
     pub(super) executable: OnceLock<u64>,
+    /// The name of each field. Only a grain shows them, so a kind with a factory may learn them from its first activation.
+    pub(super) names: OnceLock<Vec<String>>,
+    /// The key of a grain that has run in the cluster, for which a starting node can call its own factory.
+    pub(super) sample_key: OnceLock<Vec<u8>>,
     /// The positions of the fields whose type another field has too, grouped by type.
     same_typed: OnceLock<Vec<Vec<usize>>>,
 }
 
 pub(super) struct MigratedField {
     pub(super) ty: WireType,
+    /// The name that `migrate_as` has declared.
+    pub(super) name: Option<&'static str>,
     /// The call of `migrate`, which identifies the field within an executable.
     pub(super) location: &'static Location<'static>,
     /// Decodes a value, and drops it.
@@ -110,6 +116,14 @@ fn split_after_length(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 }
 
 impl MigratedField {
+    fn label(&self, addresses: &FieldAddresses, memory: &Range<usize>) -> Label<'static> {
+        let mut label = addresses.label(memory);
+        if let Some(name) = self.name {
+            label.name = name.as_bytes();
+        }
+        label
+    }
+
     fn encode(
         &self,
         grain: &mut dyn Any,
@@ -148,6 +162,8 @@ impl Migration {
             addresses,
             fields: Vec::new(),
             executable: OnceLock::new(),
+            names: OnceLock::new(),
+            sample_key: OnceLock::new(),
             same_typed: OnceLock::new(),
         }
     }
@@ -180,9 +196,22 @@ impl Migration {
         })
     }
 
-    /// Returns `false` if [`Self::check_names`] passes for any grain.
-    pub(super) fn needs_names(&self) -> bool {
-        !self.same_typed().is_empty()
+    fn labels(&self, grain: &mut dyn Any) -> Vec<Label<'static>> {
+        let addresses = (self.addresses)(grain);
+        let mut labels = Vec::new();
+        for field in &self.fields {
+            labels.push(field.label(&addresses, &(field.locate)(grain)));
+        }
+        labels
+    }
+
+    /// Sets [`Self::names`], unless an earlier grain has.
+    pub(super) fn learn_names(&self, grain: &mut dyn Any) {
+        self.names.get_or_init(|| {
+            let labels = self.labels(grain).into_iter();
+            let names = labels.map(|label| String::from_utf8_lossy(label.name).into_owned());
+            names.collect()
+        });
     }
 
     /// Fails if only the order of their calls tells two values apart, because nothing would notice its change.
@@ -192,12 +221,12 @@ impl Migration {
             let mut seen: Vec<(&[u8], Range<usize>)> = Vec::new();
             for field in positions.iter().filter_map(|it| self.fields.get(*it)) {
                 let memory = (field.locate)(grain);
-                let name = addresses.label(&memory).name;
+                let name = field.label(&addresses, &memory).name;
                 if seen.iter().any(|it| it.0 == name && it.1 != memory) {
                     return Err(format!(
-                        "it migrates two values of the type `{}` that are not named fields of the grain, \
-                         so a later release could exchange them; make each a named field, or migrate \
-                         a value that contains both",
+                        "it migrates two values of the type `{}` that have no distinct names, so a later \
+                         release could exchange them; make each a named field of the grain, or name \
+                         each with `migrate_as`",
                         field.ty.rust_name
                     ));
                 }
@@ -244,7 +273,7 @@ impl Migration {
 
             let sent = SentField {
                 setter,
-                label: addresses.label(&(field.locate)(grain)),
+                label: field.label(&addresses, &(field.locate)(grain)),
                 value,
             };
             sent.write(&mut |bytes| out.extend_from_slice(bytes));
@@ -260,26 +289,32 @@ impl Migration {
         carried: &mut Carried,
     ) -> Result<(), CodecError> {
         let sent = SentField::read_all(state).ok_or("the state is truncated")?;
-        let addresses = (self.addresses)(grain);
-        let mut own = Vec::new();
-        for field in &self.fields {
-            own.push(addresses.label(&(field.locate)(grain)));
-        }
+        let own = self.labels(grain);
         let labels: Vec<_> = sent.iter().map(|field| field.label).collect();
 
         let program = self.program();
         // Every release has a first field of its own.
         let sender = sent.first().map(|field| field.setter);
+        let positions = match_labels(&labels, &own);
+        let has_new_field = positions.iter().flatten().count() < own.len();
         let mut result = Ok(());
-        for (theirs, position) in sent.iter().zip(match_labels(&labels, &own)) {
+        for (theirs, position) in sent.iter().zip(positions) {
             let Some(position) = position else {
+                // The start refuses this, unless it was accepted, is a rollback, or could not learn the names.
+                if has_new_field && Some(theirs.setter) == sender {
+                    let name = String::from_utf8_lossy(theirs.label.name);
+                    let problem = format!(
+                        "the value {name:?} has no field in this release; if it was renamed, use `migrate_as`"
+                    );
+                    result = result.and(Err(CodecError::from(problem)));
+                }
                 theirs.write(&mut |bytes| carried.surplus.extend_from_slice(bytes));
                 continue;
             };
             let Some((field, &label)) = self.fields.get(position).zip(own.get(position)) else {
                 unreachable!("invariant: each migrated field has a label");
             };
-            if theirs.value.is_empty() || addresses.is_other_field(theirs.label, label) {
+            if theirs.value.is_empty() {
                 continue;
             }
 

@@ -497,7 +497,7 @@ async fn value_reaches_only_the_field_with_its_name() {
     for (fields, expected) in [
         (["high", "low"].as_slice(), (0, 1, 0)),
         (["low", "retries", "high"].as_slice(), (0, 1, 0)),
-        (["low", "retries"].as_slice(), (0, 0, 0)),
+        (["high"].as_slice(), (0, 1, 0)),
     ] {
         let new = member("new", &[]).grain_kind(ranges(fields));
         let node = replace(raised_range().await, new).await;
@@ -507,18 +507,92 @@ async fn value_reaches_only_the_field_with_its_name() {
     }
 }
 
-#[tokio::test]
-async fn renamed_field_keeps_its_value() {
-    let kind = GrainKind::<RenamedRange>::new(|_| RenamedRange {
+fn renamed_ranges() -> GrainKind<RenamedRange> {
+    GrainKind::new(|_| RenamedRange {
         low: 0,
         top: 0,
         unused: 0,
     })
-    .migrate(|range| &mut range.low)
-    .migrate(|range| &mut range.top);
-    let node = replace(raised_range().await, member("new", &[]).grain_kind(kind)).await;
+}
+
+/// Migrates `low` and `high`. It has a factory, so only an activation shows their names.
+fn ranges_from_factory() -> GrainKind<Range> {
+    GrainKind::<Range>::new(|_| Range::default())
+        .migrate(|range| &mut range.low)
+        .migrate(|range| &mut range.high)
+}
+
+async fn assert_refused(node: NodeBuilder, seed: &Node, problem: &str) {
+    match node.seeds([seed.cluster().local_node().addr]).start().await {
+        Err(NodeError::Grains(error @ GrainsError::MigratedType { .. })) => {
+            assert!(error.to_string().contains(problem), "{error}");
+        }
+        other => panic!("expected {problem}, got {other:?}"),
+    }
+}
+
+#[tokio::test]
+async fn renamed_or_replaced_field_is_refused_unless_it_keeps_its_name() {
+    let old = member("old", &[]).grain_kind(ranges_from_factory());
+    let old = old.start().await.unwrap();
+    assert_eq!(old.grain::<Range>(1).raise().await, Ok(1));
+
+    let low = || renamed_ranges().migrate(|range| &mut range.low);
+    let top = || renamed_ranges().migrate(|range| &mut range.top);
+    let in_place = low().migrate(|range| &mut range.top);
+    let moved = top().migrate(|range| &mut range.low);
+    let replaced = ranges(&["low", "retries"]);
+    for (node, gained) in [
+        (member("in-place", &[]).grain_kind(in_place), "top"),
+        (member("moved", &[]).grain_kind(moved), "top"),
+        (member("replaced", &[]).grain_kind(replaced), "retries"),
+    ] {
+        let problem = format!("`high` and gained `{gained}`");
+        assert_refused(node, &old, &problem).await;
+    }
+
+    let declared = renamed_ranges()
+        .migrate_as("high", |range| &mut range.top)
+        .migrate(|range| &mut range.low);
+    let node = replace(old, member("declared", &[]).grain_kind(declared)).await;
     assert_eq!(node.grain::<RenamedRange>(1).numbers().await, Ok((0, 1, 0)));
+    let rolled_back = member("rolled-back", &[]).grain_kind(ranges_from_factory());
+    let node = replace(node, rolled_back).await;
+    assert_eq!(node.grain::<Range>(1).numbers().await, Ok((0, 1, 0)));
     node.shutdown().await;
+}
+
+#[tokio::test]
+async fn field_is_replaced_in_two_releases() {
+    let host = |name: &str, fields: &[&str]| member(name, &[]).grain_kind(ranges(fields));
+    let mut node = raised_range().await;
+    node = replace(node, host("both", &["low", "high", "retries"])).await;
+    node = replace(node, host("replaced", &["low", "retries"])).await;
+    assert_eq!(node.grain::<Range>(1).numbers().await, Ok((0, 0, 0)));
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn replacement_that_the_start_could_not_see_is_reported() {
+    let warnings = Warnings::capture();
+    let old = member("old", &[]).grain_kind(ranges_from_factory());
+    let old = old.start().await.unwrap();
+    let new = member("new", &[old.cluster().local_node().addr]);
+    let new = new.grain_kind(ranges(&["low", "retries"]));
+    let new = new.start().await.unwrap();
+
+    // All of these keys are on one node with a probability of 2⁻⁶³.
+    let keys = 0..64;
+    for key in keys.clone() {
+        assert_eq!(old.grain::<Range>(key).raise().await, Ok(1));
+    }
+    old.shutdown().await;
+    for key in keys {
+        assert_eq!(new.grain::<Range>(key).retries().await, Ok(0));
+    }
+    let logged = warnings.take();
+    assert!(logged.contains("has no field in this release"), "{logged}");
+    new.shutdown().await;
 }
 
 #[grain(key = u64, name = "Parts")]
@@ -535,12 +609,34 @@ impl Parts {
     pub fn count(&self) -> u64 {
         self.counts.0
     }
+
+    #[handler]
+    pub fn raise(&mut self) -> (u64, u64) {
+        self.counts.0 += 1;
+        (self.counts.0, self.other.0)
+    }
+}
+
+#[tokio::test]
+async fn part_that_moves_to_another_field_is_refused_unless_it_keeps_its_name() {
+    let parts = GrainKind::<Parts>::default;
+    let old = member("old", &[]).grain_kind(parts().migrate(|it| &mut it.counts.0));
+    let old = old.start().await.unwrap();
+    assert_eq!(old.grain::<Parts>(1).raise().await, Ok((1, 0)));
+
+    let moved = member("moved", &[]).grain_kind(parts().migrate(|it| &mut it.other.0));
+    assert_refused(moved, &old, "`counts` and gained `other`").await;
+
+    let declared = parts().migrate_as("counts", |it| &mut it.other.0);
+    let node = replace(old, member("declared", &[]).grain_kind(declared)).await;
+    assert_eq!(node.grain::<Parts>(1).raise().await, Ok((1, 1)));
+    node.shutdown().await;
 }
 
 #[tokio::test]
 async fn values_that_only_their_order_tells_apart_are_refused() {
     type Select = fn(GrainKind<Parts>) -> GrainKind<Parts>;
-    let cases: [(&str, Select, bool); 5] = [
+    let cases: [(&str, Select, bool); 6] = [
         (
             "parts of one field",
             |kind| {
@@ -570,6 +666,14 @@ async fn values_that_only_their_order_tells_apart_are_refused() {
             |kind| {
                 kind.migrate(|it| &mut it.counts.0)
                     .migrate(|it| &mut it.other.0)
+            },
+            false,
+        ),
+        (
+            "with declared names",
+            |kind| {
+                kind.migrate_as("first", |it| &mut it.boxed.0)
+                    .migrate_as("second", |it| &mut it.boxed.1)
             },
             false,
         ),
@@ -628,8 +732,7 @@ async fn last_migrated_field_outlasts_a_rollback_but_not_its_removal() {
         let mut node = host("first", first).start().await.unwrap();
         node = replace(node, host("with", bounds())).await;
         assert_eq!(node.grain::<Range>(1).raise().await, Ok(1));
-        // Both fields have one type, so the start cannot tell which one was removed.
-        node = replace(node, host("without", low()).accept_schema("Range")).await;
+        node = replace(node, host("without", low())).await;
         node = replace(node, host("again", bounds())).await;
         assert_eq!(node.grain::<Range>(1).raise().await, Ok(expected));
         node.shutdown().await;
@@ -653,23 +756,17 @@ async fn carried_value_does_not_reach_a_new_field_in_its_position() {
 }
 
 #[tokio::test]
-async fn removed_or_moved_field_is_refused_if_another_may_take_its_value() {
-    let low = || GrainKind::<Range>::default().migrate(|range| &mut range.low);
-    let bounds = || low().migrate(|range| &mut range.high);
-    let all = bounds().migrate(|range| &mut range.unit);
-    let old = member("old", &[]).grain_kind(all).start().await.unwrap();
-    let joining = |name| member(name, &[old.cluster().local_node().addr]);
+async fn removed_or_reordered_part_is_refused_if_another_may_take_its_value() {
+    let narrow = || GrainKind::<Parts>::default().migrate(|it| &mut it.other.1);
+    let wide = || GrainKind::<Parts>::default().migrate(|it| &mut it.other.0);
+    let old = member("old", &[]).grain_kind(narrow().migrate(|it| &mut it.other.0));
+    let old = old.start().await.unwrap();
 
-    let high = GrainKind::<Range>::default().migrate(|range| &mut range.high);
-    let error = joining("high").grain_kind(high).start().await.unwrap_err();
-    assert!(error.to_string().contains("fewer fields"), "{error}");
-    let unit = low().migrate(|range| &mut range.unit);
-    let moved = joining("moved").grain_kind(unit.migrate(|range| &mut range.high));
-    let error = moved.start().await.unwrap_err();
-    assert!(error.to_string().contains("another order"), "{error}");
-    let without_unit = joining("bounds").grain_kind(bounds());
-    without_unit.start().await.unwrap().shutdown().await;
-    old.shutdown().await;
+    assert_refused(member("wide", &[]).grain_kind(wide()), &old, "fewer fields").await;
+    let reordered = member("reordered", &[]).grain_kind(wide().migrate(|it| &mut it.other.1));
+    assert_refused(reordered, &old, "another order").await;
+    let without_last = member("narrow", &[]).grain_kind(narrow());
+    replace(old, without_last).await.shutdown().await;
 }
 
 #[tokio::test]

@@ -308,6 +308,9 @@ impl Host {
             let mut grain = (kind.factory)(entry.key.value());
             if let Some(migration) = &kind.migration {
                 migration.check_names(&mut *grain)?;
+                migration.learn_names(&mut *grain);
+                let key = || entry.bytes().as_slice().to_vec();
+                migration.sample_key.get_or_init(key);
             }
             entry.set_carried(self.restore_fields(kind, entry, &mut *grain));
             Ok(grain)
@@ -334,7 +337,7 @@ impl Host {
             migration_failed(entry, &error);
         }
 
-        // A removed field's value is not carried, so a later field in its position starts without an error.
+        // A removed field's value is not carried, so a later field with its name starts from the factory's value.
         let mut kinds = self.router.coordinator.hosting.migrated.iter();
         if kinds.any(|it| it.name == self.name.text && it.has_removed_field) {
             carried.surplus = Vec::new();

@@ -61,10 +61,7 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
             respond(call, &done_if(agrees));
         }
         Request::Store => respond(call, &service.describe_store()),
-        Request::MigratedTypes => {
-            let kinds = service.coordinator().hosting.migrated.clone();
-            respond(call, &Response::MigratedTypes(kinds));
-        }
+        Request::MigratedTypes => respond(call, &service.describe_migrated_types()),
         // These two are handled without a task, to keep their order with the sender's calls.
         Request::Stop { kind, key, how } => {
             stop(&service, from, kind, &key, StopKind::from_code(how));

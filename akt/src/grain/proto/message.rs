@@ -105,11 +105,21 @@ pub(in crate::grain) struct MigratedKind {
     pub(in crate::grain) name: String,
     /// The similar kinds that had run in the cluster when the node started. One may return in a rollback.
     pub(in crate::grain) similar: Vec<String>,
-    pub(in crate::grain) fields: Vec<TypeShape>,
+    pub(in crate::grain) fields: MigratedFields,
     /// The fields in the other releases that had run in the cluster when the node started, newest first.
-    pub(in crate::grain) earlier: Vec<Vec<TypeShape>>,
-    /// The release that this one has replaced migrated more fields.
+    pub(in crate::grain) earlier: Vec<MigratedFields>,
+    /// The release that this one has replaced migrated a field that this one does not.
     pub(in crate::grain) has_removed_field: bool,
+    /// The key of a grain that has run in the cluster.
+    pub(in crate::grain) sample_key: Option<Vec<u8>>,
+}
+
+/// The values that one release of a kind migrates, in the order of their registration.
+#[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
+pub(in crate::grain) struct MigratedFields {
+    pub(in crate::grain) types: Vec<TypeShape>,
+    /// `None` if the kind has a factory, and the node has had no key to call it with.
+    pub(in crate::grain) names: Option<Vec<String>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]

@@ -7,7 +7,9 @@ mod roster;
 mod tests;
 
 pub(super) use layout::Layout;
-pub(super) use message::{MigratedKind, Request, Response, Status, Timer, TimerCall, TimerContext};
+pub(super) use message::{
+    MigratedFields, MigratedKind, Request, Response, Status, Timer, TimerCall, TimerContext,
+};
 #[cfg(feature = "persistence")]
 pub(super) use roster::Promise;
 pub(super) use roster::Roster;

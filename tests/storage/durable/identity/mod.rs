@@ -58,6 +58,7 @@ fn has_own_name(thing: Thing) -> bool {
             | Thing::RequiredField
             | Thing::ActorField
             | Thing::MigratedField
+            | Thing::MigratedName
             | Thing::Home
     )
 }
@@ -88,8 +89,13 @@ const CHANGES: &[Deploys] = &[
     },
     Deploys {
         name: "an accepted change, a restart and a rollback",
-        applies_to: |_| true,
+        applies_to: |thing| thing != Thing::MigratedName,
         steps: &[Accepted, Starts(&[Changed]), Starts(&[Old])],
+    },
+    Deploys {
+        name: "an accepted loss of a value, a restart and a rollback that sets it again",
+        applies_to: |thing| thing == Thing::MigratedName,
+        steps: &[Accepted, Starts(&[Changed]), Starts(&[First])],
     },
     Deploys {
         name: "a change after a restart",
@@ -317,7 +323,7 @@ impl World {
         // `check_schema` sees neither a durable actor, which is not registered, nor the running nodes.
         if !matches!(
             self.thing,
-            Thing::Actor | Thing::ActorField | Thing::MigratedField
+            Thing::Actor | Thing::ActorField | Thing::MigratedField | Thing::MigratedName
         ) {
             let checked = self.release(&[Changed]).check_schema().await;
             results.push(checked.map(drop).map_err(|error| error.to_string()));

@@ -31,6 +31,8 @@ pub enum Thing {
     Home,
     /// The type of a field that a handoff carries.
     MigratedField,
+    /// The name of a field that a handoff carries.
+    MigratedName,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -280,7 +282,7 @@ pub fn unchanged(node: NodeBuilder) -> NodeBuilder {
 }
 
 impl Thing {
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Kind,
         Self::Package,
         Self::Reshaped,
@@ -295,11 +297,12 @@ impl Thing {
         Self::RequiredField,
         Self::Home,
         Self::MigratedField,
+        Self::MigratedName,
     ];
 
     /// Such a thing is deployed to a cluster, in real time, and each release starts beside the previous one.
     pub fn needs_cluster(self) -> bool {
-        matches!(self, Self::Home | Self::MigratedField)
+        matches!(self, Self::Home | Self::MigratedField | Self::MigratedName)
     }
 
     /// Returns what the refusal must say, and the name that `accept_schema` needs.
@@ -322,6 +325,7 @@ impl Thing {
             Self::RequiredField => ("gives it a `#[default]`", "bank.Contact"),
             Self::Home => ("restore the `home` function", "bank.Purse"),
             Self::MigratedField => ("`u8` cannot hold every value of `u64`", "bank.Meter"),
+            Self::MigratedName => (r#"`migrate_as("sum", …)`"#, "bank.Meter"),
         }
     }
 
@@ -371,7 +375,10 @@ impl Thing {
                 (Self::Home, _) if is_old => node.grain_kind(purses_in(["eu", "eu"])),
                 (Self::Home, Form::Fixed) => node.grain_kind(purses_in(["us", "eu"])),
                 (Self::Home, _) => node.grain_kind(purses_in(["us", "us"])),
-                (Self::MigratedField, _) => with_meter(node, *form),
+                (Self::MigratedName, Form::Changed) => {
+                    node.grain_kind(GrainKind::<FixedMeter>::default().migrate(|it| &mut it.total))
+                }
+                (Self::MigratedField | Self::MigratedName, _) => with_meter(node, *form),
             };
         }
         if self == Self::Part {
@@ -389,8 +396,16 @@ impl Thing {
                 return exercise_actor(self, node, form, amount).await;
             }
             (Self::MigratedField, Form::Changed) => node.grain::<NarrowMeter>(1).sum().await,
-            (Self::MigratedField, Form::Fixed) => node.grain::<FixedMeter>(1).add(0).await,
-            (Self::MigratedField, _) => node.grain::<Meter>(1).add(amount).await,
+            (Self::MigratedName, Form::Changed) => {
+                let total = node.grain::<FixedMeter>(1).add(0).await;
+                return expect("the new value", total.map_err(|it| it.to_string())?, 0);
+            }
+            (Self::MigratedField | Self::MigratedName, Form::Fixed) => {
+                node.grain::<FixedMeter>(1).add(0).await
+            }
+            (Self::MigratedField | Self::MigratedName, _) => {
+                node.grain::<Meter>(1).add(amount).await
+            }
             (_, Form::Changed | Form::Separate) | (Self::Field, Form::Fixed) => return Ok(()),
             (Self::Kind | Self::Package, Form::Fixed) => node.grain::<FixedWallet>(1).add(0).await,
             (Self::Kind | Self::Package | Self::Home, _) => {
@@ -437,9 +452,8 @@ fn with_meter(node: NodeBuilder, form: Form) -> NodeBuilder {
         Form::First | Form::Old => {
             node.grain_kind(GrainKind::<Meter>::default().migrate(|it| &mut it.sum))
         }
-        Form::Fixed => {
-            node.grain_kind(GrainKind::<FixedMeter>::default().migrate(|it| &mut it.total))
-        }
+        Form::Fixed => node
+            .grain_kind(GrainKind::<FixedMeter>::default().migrate_as("sum", |it| &mut it.total)),
         Form::Changed | Form::Separate => {
             node.grain_kind(GrainKind::<NarrowMeter>::default().migrate(|it| &mut it.sum))
         }
