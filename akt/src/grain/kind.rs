@@ -89,7 +89,7 @@ pub(crate) struct Registration {
     pub(super) home: Option<Home>,
     /// Identifies the `home` function and its settings within this executable. It is `None` if the function captures data.
     pub(super) home_id: Option<u64>,
-    /// The hash of the `home` function's settings, which other executables can compare with theirs.
+    /// The hash of the settings of `home_with`, which other executables can compare with theirs.
     #[cfg_attr(
         not(feature = "persistence"),
         allow(dead_code, reason = "only durable kinds compare it")
@@ -473,21 +473,28 @@ impl<G: Grain> GrainKind<G> {
     ///
     /// The first start of an executable applies the function to all stored keys, and fails if a grain's home has become
     /// a datacenter that does not use this store. The function of a durable kind must not capture data. To give it
-    /// data, or to change it, use [`home_with`](Self::home_with).
+    /// data, use [`home_with`](Self::home_with).
+    ///
+    /// akt cannot compare functions. So while another datacenter runs another executable, a durable grain without a state
+    /// is first looked up there, for which that datacenter gets its key. The grain is refused if it is stored there or
+    /// belongs there, and starts if that datacenter cannot tell.
     #[cfg(feature = "datacenter")]
     pub fn home<S: Into<String>>(
         self,
         home: impl Fn(&G::Key) -> S + Send + Sync + 'static,
     ) -> Self {
-        self.home_with((), move |(), key| home(key))
+        let mut kind = self.home_with((), move |(), key| home(key));
+        kind.erased.home_settings = None;
+        kind
     }
 
     /// Like [`home`](Self::home), for a function that depends on `settings`, such as a table of tenants.
     ///
-    /// akt cannot compare functions, so datacenters compare the hashes of their `settings`. While those differ, a durable
-    /// grain without a state starts only if the other datacenters confirm that it is not theirs, for which they get its key.
+    /// This declares that the `settings` identify the function, so datacenters compare their hashes instead of their
+    /// executables, and a deploy that keeps them sends no key to another datacenter. While they differ, a durable grain
+    /// without a state starts only if the other datacenters confirm that it is not theirs, for which they get its key.
     /// So pass the same settings everywhere, and change them along with the function's code, for example by raising a
-    /// version number in them. The settings of [`home`](Self::home) are `()`.
+    /// version number in them.
     #[cfg(feature = "datacenter")]
     pub fn home_with<C, S, F>(mut self, settings: C, home: F) -> Self
     where

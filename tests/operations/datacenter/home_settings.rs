@@ -1,4 +1,4 @@
-//! While the datacenters' settings of a `home` function differ, no grain starts empty in its new home.
+//! While the datacenters' `home` functions or their settings differ, no grain starts empty in its new home.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -37,6 +37,11 @@ fn split(first_in_us: &u64, key: &u64) -> &'static str {
     if key < first_in_us { "eu" } else { "us" }
 }
 
+/// Each combination of the constants is another function, which declares no settings.
+fn undeclared<const FIRST_IN_US: u64, const BUILD: u8>() -> GrainKind<Wallet> {
+    GrainKind::<Wallet>::default().home(|key| split(&FIRST_IN_US, key))
+}
+
 struct World {
     plane: InMemory,
     eu: LargeStore,
@@ -61,8 +66,20 @@ impl World {
     }
 
     fn us(&self, settings: u64) -> NodeBuilder {
-        let kind = GrainKind::<Wallet>::default().home_with(settings, split);
+        self.us_with(GrainKind::<Wallet>::default().home_with(settings, split))
+    }
+
+    fn us_with(&self, kind: GrainKind<Wallet>) -> NodeBuilder {
         with_wallets("us", &self.plane, &self.us.0, kind)
+    }
+
+    /// Starts both datacenters with one undeclared function, and lets them compare that.
+    async fn start_undeclared(&self) -> (Node, Node) {
+        let eu = with_wallets("eu", &self.plane, &self.eu.0, undeclared::<OLD, 1>());
+        let (eu, us) = pair(eu, self.us_with(undeclared::<OLD, 1>())).await;
+        add(&eu, 5).await;
+        add(&us, unused_key()).await;
+        (eu, us)
     }
 
     /// Starts both datacenters with the old settings, and lets them compare those.
@@ -214,13 +231,71 @@ async fn deploy_with_the_same_settings_needs_no_other_datacenter() {
     let (eu, us) = world.start().await;
     let rebuilt = GrainKind::<Wallet>::default()
         .home_with(OLD, |first, key| if key < first { "eu" } else { "us" });
-    let us = replace(us, with_wallets("us", &world.plane, &world.us.0, rebuilt)).await;
+    let us = replace(us, world.us_with(rebuilt)).await;
     reaches(&us, "eu", 1).await;
     assert!(!asks_eu_for_new_grain(&us).await);
 
     eu.shutdown().await;
     let us = replace(us, world.us(OLD)).await;
     add(&us, unused_key()).await;
+}
+
+#[tokio::test]
+async fn changed_code_that_is_deployed_first_in_the_new_home_starts_no_grain_of_the_old_one() {
+    let world = World::new();
+    let (_eu, us) = world.start_undeclared().await;
+    let us = replace(us, world.us_with(undeclared::<NEW, 1>())).await;
+    reaches(&us, "eu", 1).await;
+    for key in MOVED {
+        assert!(is_refused(&us, key, CLAIMED).await);
+    }
+
+    // A lookup without a result does not end the objections that need no store.
+    world.eu.0.inject(Fault::Down);
+    add(&us, unused_key()).await;
+    assert!(is_refused(&us, 5, CLAIMED).await);
+    world.eu.0.heal();
+}
+
+#[tokio::test]
+async fn unchanged_code_in_another_build_starts_new_grains_without_the_other_datacenter() {
+    let world = World::new();
+    let (eu, us) = world.start_undeclared().await;
+    let us = replace(us, world.us_with(undeclared::<OLD, 2>())).await;
+    reaches(&us, "eu", 1).await;
+    add(&us, unused_key()).await;
+
+    for fault in [Fault::Down, Fault::Unreachable] {
+        world.eu.0.inject(fault);
+        add(&us, unused_key()).await;
+    }
+    world.eu.0.heal();
+
+    eu.shutdown().await;
+    // If each of these waited for `eu`, they would take longer than `PATIENCE`.
+    within(async {
+        for _ in 0..25 {
+            add(&us, unused_key()).await;
+        }
+    })
+    .await;
+
+    // The store remembers that `eu` declares no settings, which excuses it only if this side declares none either.
+    let us = replace(us, world.us_with(undeclared::<OLD, 3>())).await;
+    add(&us, unused_key()).await;
+    let us = replace(us, world.us(OLD)).await;
+    assert!(is_refused(&us, unused_key(), UNCONFIRMED).await);
+}
+
+#[tokio::test]
+async fn undeclared_function_needs_a_datacenter_that_has_declared_settings() {
+    let world = World::new();
+    let (eu, us) = world.start().await;
+    let us = replace(us, world.us_with(undeclared::<OLD, 1>())).await;
+    reaches(&us, "eu", 1).await;
+    assert!(asks_eu_for_new_grain(&us).await);
+    eu.shutdown().await;
+    assert!(is_refused(&us, unused_key(), UNCONFIRMED).await);
 }
 
 #[tokio::test]

@@ -265,7 +265,8 @@ async fn grain_that_the_previous_build_stores_during_a_deploy_refuses_calls() {
     let plane = plane();
     let store = LargeStore(MemoryStore::new());
     let changed = || GrainKind::<Wallet>::default().home(home);
-    let previous = GrainKind::<Wallet>::default().home(|_| "eu");
+    let previous =
+        GrainKind::<Wallet>::default().home(|key| if *key == 1 { "eu" } else { home(key) });
     let (old, _us) = pair(
         with_wallets("eu", &plane, &store.0, previous),
         with_wallets("us", &plane, &MemoryStore::new(), changed()),

@@ -10,9 +10,14 @@
 //! them neither asks nor sends a key to another datacenter.
 //!
 //! A datacenter that is known to host the kind must reply. One that has never replied may not exist yet, and is skipped.
+//!
+//! The function of `home` is *undeclared*, and its ID takes the place of the settings. That ID changes with each
+//! executable, although the function rarely does. So between two undeclared functions, a lookup is *optional*: an
+//! objection refuses the grain, but a missing reply does not.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -39,6 +44,9 @@ use crate::wire::KindId;
 /// How often a node compares its settings with a datacenter that has not settled on them.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
 
+/// How long a host works on a [hurried](FindGrain::is_hurried) lookup.
+const HURRIED_TIMEOUT: Duration = Duration::from_millis(500);
+
 /// Asks a host in another datacenter whether that has settled on these settings.
 #[derive(Serialize, Deserialize)]
 struct CompareSettings {
@@ -46,11 +54,17 @@ struct CompareSettings {
     hash: u64,
 }
 
+#[derive(Serialize, Deserialize)]
+struct Comparison {
+    has_settled: bool,
+    is_undeclared: bool,
+}
+
 impl Request for CompareSettings {
     const NAME: &'static str = "akt.datacenter.home-settings";
     const REQUIRES: Permissions = Permissions::CALL;
     /// `None` if the member does not host the kind, or cannot tell.
-    type Response = Option<bool>;
+    type Response = Option<Comparison>;
 }
 
 /// Asks a host in another datacenter whether that objects to the creation of a grain.
@@ -58,6 +72,8 @@ impl Request for CompareSettings {
 struct FindGrain {
     kind: KindId,
     key: Bytes,
+    /// The lookup is optional, and the last one had no result. The host must not wait long for its store or its members.
+    is_hurried: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -66,6 +82,8 @@ enum Finding {
     /// The function of a host makes its own datacenter the grain's home.
     Claimed,
     Stored,
+    /// A hurried lookup has run out of time.
+    Unknown,
 }
 
 impl Request for FindGrain {
@@ -116,14 +134,19 @@ enum Standing {
 #[derive(Default)]
 struct Peer {
     standing: Mutex<Standing>,
+    /// Its function was undeclared when it last replied.
+    is_undeclared: AtomicBool,
+    /// The last lookup there had no result.
+    has_failed_lookup: AtomicBool,
     /// Lets a burst of activations share one comparison.
     comparing: tokio::sync::Mutex<()>,
 }
 
 /// The state of one durable kind that has a home.
 struct Peers {
-    /// The hash of this node's settings.
+    /// The hash of this node's settings, or the ID of its function if that is undeclared.
     hash: u64,
+    is_undeclared: bool,
     /// Has an entry for each trusted datacenter.
     others: BTreeMap<Arc<str>, Peer>,
     /// Set once the store has this node's settings, and `others` have their recorded standings.
@@ -144,11 +167,15 @@ impl Agreements {
         let mut by_kind = BTreeMap::new();
         for host in service.hosts.values().filter(|host| host.is_durable()) {
             if let Some(links) = &service.coordinator().hosting.links
-                && let Some(hash) = host.kind.as_ref().and_then(|kind| kind.home_settings)
+                && let Some(kind) = &host.kind
+                && let Some(home_id) = kind.home_id
             {
+                // Only a start that has checked the store knows the executable.
+                let function = hosts::home_function(host.router.system(), host.kind_id());
                 let names = links.others.keys().cloned();
                 let peers = Peers {
-                    hash,
+                    hash: kind.home_settings.or(function).unwrap_or(home_id),
+                    is_undeclared: kind.home_settings.is_none(),
                     others: names.map(|name| (name, Peer::default())).collect(),
                     is_recorded: watch::Sender::new(false),
                 };
@@ -184,12 +211,12 @@ pub(in crate::grain::durable) fn serve(remote: &Remote, durable: &Arc<DurableSer
     let weak = Arc::downgrade(durable);
     remote.handle(move |_, CompareSettings { kind, hash }| {
         let agreement = find(&weak, kind);
-        async move { agreement?.has_settled_on(hash).await.ok() }
+        async move { agreement?.reply_to_comparison(hash).await.ok() }
     });
     let weak = Arc::downgrade(durable);
-    remote.handle(move |_, FindGrain { kind, key }| {
-        let agreement = find(&weak, kind);
-        async move { agreement?.find(key).await.ok() }
+    remote.handle(move |_, request: FindGrain| {
+        let agreement = find(&weak, request.kind);
+        async move { agreement?.reply_to_lookup(request).await.ok() }
     });
     let weak = Arc::downgrade(durable);
     remote.handle(move |_, request: ClaimsGrain| {
@@ -249,11 +276,8 @@ impl Agreement {
             .ok_or_else(|| unavailable("the node is not listed in the store yet"))?;
         let is_accepted = identity::is_accepted(&self.kind.system, self.kind.types.name());
         let update = |recorded: Option<HomeSettings>| {
-            let mut settings = recorded.unwrap_or_else(|| HomeSettings {
-                hash: peers.hash,
-                is_settled: !listed.has_other_function,
-                others: BTreeMap::new(),
-            });
+            let new = || HomeSettings::new(peers.hash, !listed.has_other_function);
+            let mut settings = recorded.unwrap_or_else(new);
             settings.set_hash(peers.hash);
             // This is the way past a datacenter that will not reply again.
             if is_accepted {
@@ -264,6 +288,8 @@ impl Agreement {
         let settings = self.update(&update).await?;
 
         for (datacenter, peer) in &peers.others {
+            let is_undeclared = settings.undeclared.contains(&**datacenter);
+            peer.is_undeclared.store(is_undeclared, Ordering::Relaxed);
             *peer.standing.lock() = match settings.others.get(&**datacenter) {
                 None => Standing::Untried,
                 Some(false) => Standing::Differs,
@@ -289,11 +315,7 @@ impl Agreement {
         change: &(dyn Fn(&mut HomeSettings) + Sync),
     ) -> Result<(), StoreError> {
         let update = |recorded: Option<HomeSettings>| {
-            let mut settings = recorded.unwrap_or_else(|| HomeSettings {
-                hash,
-                is_settled: false,
-                others: BTreeMap::new(),
-            });
+            let mut settings = recorded.unwrap_or_else(|| HomeSettings::new(hash, false));
             change(&mut settings);
             settings
         };
@@ -346,14 +368,22 @@ impl Agreement {
             kind: self.id,
             hash,
         };
-        let Some(agrees) = self.ask_any(members, &request).await else {
+        let Some(comparison) = self.ask_any(members, &request).await else {
             if peer.standing() == Standing::Untried {
                 *peer.standing.lock() = Standing::Silent;
             }
             return;
         };
+        let agrees = comparison.has_settled;
+        peer.is_undeclared
+            .store(comparison.is_undeclared, Ordering::Relaxed);
 
         let change = |settings: &mut HomeSettings| {
+            if comparison.is_undeclared {
+                settings.undeclared.insert(datacenter.to_owned());
+            } else {
+                settings.undeclared.remove(datacenter);
+            }
             let recorded = settings.others.entry(datacenter.to_owned()).or_default();
             // A host with other settings may have started since.
             *recorded |= agrees && settings.hash == hash;
@@ -394,14 +424,14 @@ impl Agreement {
         self.until_recorded().await?;
         let mut confirmations = Vec::new();
         for (datacenter, peer) in &peers.others {
-            confirmations.push(self.confirm_with(peers.hash, datacenter, peer, key));
+            confirmations.push(self.confirm_with(peers, datacenter, peer, key));
         }
         try_join_all(confirmations).await.map(drop)
     }
 
     async fn confirm_with(
         &self,
-        hash: u64,
+        peers: &Peers,
         datacenter: &str,
         peer: &Peer,
         key: &Bytes,
@@ -416,23 +446,33 @@ impl Agreement {
         if peer.standing() == Standing::Untried {
             let _comparing = peer.comparing.lock().await;
             if peer.standing() == Standing::Untried {
-                self.compare(hash, datacenter, peer).await;
+                self.compare(peers.hash, datacenter, peer).await;
             }
         }
         if peer.standing() != Standing::Differs {
             return Ok(());
         }
 
+        // A datacenter that is known to be unreachable has no usable member, so nothing waits for it.
         let mut members = other.usable().unwrap_or_default();
         // Beginning with the grain's owner there spreads the lookups over the hosts.
         let owner = other.route(self.id, key);
         members.sort_by_key(|member| Some(*member) != owner);
+        let is_optional = peers.is_undeclared && peer.is_undeclared.load(Ordering::Relaxed);
         let request = FindGrain {
             kind: self.id,
             key: key.clone(),
+            is_hurried: is_optional && peer.has_failed_lookup.load(Ordering::Relaxed),
         };
+        let finding = self.ask_any(members, &request).await;
+        let has_failed = matches!(finding, None | Some(Finding::Unknown));
+        peer.has_failed_lookup.store(has_failed, Ordering::Relaxed);
+        if has_failed && is_optional {
+            return Ok(());
+        }
+
         let kind = self.kind.types.name();
-        match self.ask_any(members, &request).await {
+        match finding {
             Some(Finding::Absent) => Ok(()),
             Some(Finding::Claimed) => Err(unavailable(format!(
                 "a host in `{datacenter}` has another `home` function for `{kind}`, by which this grain \
@@ -445,12 +485,19 @@ impl Agreement {
                      move the data, or restore the `home` function"
                 ),
             )),
-            None => Err(unavailable(format!(
+            None | Some(Finding::Unknown) => Err(unavailable(format!(
                 "the `home` settings of `{kind}` may differ, and `{datacenter}` cannot confirm that it does \
                  not have this grain (if it no longer hosts the kind, remove it from `trust`, or restart \
                  each host once with AKT_ACCEPT_SCHEMA='{kind}')"
             ))),
         }
+    }
+
+    async fn reply_to_comparison(&self, hash: u64) -> Result<Comparison, StoreError> {
+        Ok(Comparison {
+            has_settled: self.has_settled_on(hash).await?,
+            is_undeclared: self.peers.as_ref().is_some_and(|peers| peers.is_undeclared),
+        })
     }
 
     async fn has_settled_on(&self, hash: u64) -> Result<bool, StoreError> {
@@ -467,6 +514,14 @@ impl Agreement {
         self.links.foreign_home(self.id, key).is_none()
     }
 
+    async fn reply_to_lookup(&self, request: FindGrain) -> Result<Finding, StoreError> {
+        if !request.is_hurried {
+            return self.find(request.key).await;
+        }
+        let finding = time::within(HURRIED_TIMEOUT, self.find(request.key)).await;
+        finding.unwrap_or(Ok(Finding::Unknown))
+    }
+
     async fn find(&self, key: Bytes) -> Result<Finding, StoreError> {
         if self.claims(&key) {
             return Ok(Finding::Claimed);
@@ -477,6 +532,10 @@ impl Agreement {
         // The hosts must be asked before the store is read, because one that leaves meanwhile may have stored the grain.
         let local = &self.links.local;
         let others = hosts::with_other_home_function(&self.kind.system, local, self.id).await?;
+        // A host that has crashed is still listed. Its silence must not hide a stored grain from an optional lookup.
+        if !others.is_empty() && self.is_stranded(&key).await? {
+            return Ok(Finding::Stored);
+        }
         for (function, members) in others {
             let request = ClaimsGrain {
                 kind: self.id,
@@ -490,13 +549,17 @@ impl Agreement {
             }
         }
 
-        let rows = Vec::from_iter(stored_row(&self.kind, &key).await?);
+        if self.is_stranded(&key).await? {
+            Ok(Finding::Stored)
+        } else {
+            Ok(Finding::Absent)
+        }
+    }
+
+    async fn is_stranded(&self, key: &[u8]) -> Result<bool, StoreError> {
+        let rows = Vec::from_iter(stored_row(&self.kind, key).await?);
         let foreign_home = |key: &[u8]| self.links.foreign_home(self.id, key);
         let moved = moved_grains(&self.kind, &foreign_home, rows).await?;
-        if self.kind.unaccepted_moves(moved).await?.is_empty() {
-            Ok(Finding::Absent)
-        } else {
-            Ok(Finding::Stored)
-        }
+        Ok(!self.kind.unaccepted_moves(moved).await?.is_empty())
     }
 }
