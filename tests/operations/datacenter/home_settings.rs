@@ -11,6 +11,7 @@ use akt::node::NodeBuilder;
 use akt::persistence::store::EntityId;
 use akt::persistence::{Fault, MemoryStore, StoreErrorKind};
 use akt::prelude::*;
+use akt::wire::KeyBytes;
 
 use crate::datacenter::fixtures::*;
 use crate::datacenter::homes::{LargeStore, Wallet, with_wallets};
@@ -226,6 +227,32 @@ async fn lookups_end_after_the_deploy_and_begin_again_with_its_rollback() {
 }
 
 #[tokio::test]
+async fn canceled_deploy_restores_the_agreement() {
+    let world = World::new();
+    let (eu, us) = world.start().await;
+    let record = EntityId::new("akt.schema", "akt.home us Wallet");
+    let agreed = world.us.state(&record).await;
+    let is_agreed = async || world.us.state(&record).await == agreed;
+    let canceled = join(world.us(NEW), &us).await;
+    eventually("the end of the agreement", async || !is_agreed().await).await;
+
+    // The old host shows that it has noticed the new one by refusing the calls to a stranded grain.
+    let key = KeyBytes::of(&0_u64).unwrap();
+    let wallet = EntityId::new("Wallet", key.as_slice().to_vec());
+    let state = world.eu.state(&wallet).await;
+    world.us.overwrite(vec![wallet.clone()], Some(state)).await;
+    let is_checking = async || us.grain::<Wallet>(0).add().await.is_err();
+    eventually("the check of calls", is_checking).await;
+    world.us.overwrite(vec![wallet], None).await;
+
+    canceled.shutdown().await;
+    eventually("the agreement", is_agreed).await;
+    eu.shutdown().await;
+    let us = replace(us, world.us(OLD)).await;
+    add(&us, unused_key()).await;
+}
+
+#[tokio::test]
 async fn deploy_with_the_same_settings_needs_no_other_datacenter() {
     let world = World::new();
     let (eu, us) = world.start().await;
@@ -324,7 +351,7 @@ async fn golden_file_with_an_agreement_loads() {
 
     let world = World::new();
     let golden = std::fs::read(path).unwrap();
-    world.us.overwrite(vec![record], golden.into()).await;
+    world.us.overwrite(vec![record], Some(golden.into())).await;
     let us = start(world.us(OLD)).await;
     add(&us, unused_key()).await;
     // Without the record, `eu` would be unknown.

@@ -174,7 +174,7 @@ impl LargeStore {
             EntityId::new("Wallet", key.as_slice().to_vec())
         };
         let state = self.state(&wallet(0)).await;
-        self.overwrite(keys.into_iter().map(wallet).collect(), state)
+        self.overwrite(keys.into_iter().map(wallet).collect(), Some(state))
             .await;
     }
 
@@ -183,12 +183,12 @@ impl LargeStore {
         row.snapshot.state.unwrap()
     }
 
-    pub(super) async fn overwrite(&self, entities: Vec<EntityId>, state: Bytes) {
+    pub(super) async fn overwrite(&self, entities: Vec<EntityId>, state: Option<Bytes>) {
         let rows = self.0.activate(entities.clone(), LogSync::Awaited).await;
         let mut writes = Vec::new();
         for (entity, row) in entities.into_iter().zip(rows.unwrap()) {
             let mut write = Write::new(entity, row.epoch, row.sequence);
-            let state = Some(state.clone());
+            let state = state.clone();
             write.snapshot = Some(Snapshot { state, event: 0 });
             writes.push(write);
         }
@@ -435,7 +435,7 @@ async fn golden_file_with_a_checked_function_loads() {
         std::fs::write(path, store.state(&record).await).unwrap();
     }
     let golden = std::fs::read(path).unwrap();
-    store.overwrite(vec![record], golden.into()).await;
+    store.overwrite(vec![record], Some(golden.into())).await;
     // Without the record, this would start.
     assert!(!store.starts(with_settings(STORED - 1)).await);
 }

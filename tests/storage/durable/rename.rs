@@ -2,8 +2,9 @@
 
 use akt::grain::TransactionError;
 use akt::node::NodeBuilder;
-use akt::persistence::KindRename;
 use akt::persistence::encryption::{Encryption, KeyStore, MasterKey, SqliteKeyStore};
+use akt::persistence::store::{EntityId, LogSync};
+use akt::persistence::{KindRename, StoreSource};
 use akt::projection::{Feed, Projection};
 use akt_tests::support::eventually;
 
@@ -157,6 +158,27 @@ async fn used_name_and_lagging_projection_are_refused() {
     node.shutdown().await;
     assert_refused(KindRename::new("Till", "List"), &url, "already has").await;
     assert_refused(KindRename::new("Till", "New"), &url, "unread events").await;
+}
+
+#[tokio::test]
+async fn home_settings_of_both_names_are_removed() {
+    let folder = tempfile::tempdir().unwrap();
+    let url = sqlite(&folder);
+    let open = async || StoreSource::from(url.as_str()).open().await.unwrap();
+    let records = ["Till", "shop.Till", "Other Till"].map(|kind| {
+        let key = format!("akt.home eu {kind}");
+        EntityId::new("akt.schema", key)
+    });
+    let mut rows = records.to_vec();
+    rows.push(entity("Till", "a"));
+    open().await.activate(rows, LogSync::Awaited).await.unwrap();
+
+    assert_eq!(KindRename::new("Till", "shop.Till").run(&url).await, Ok(1));
+    let store = open().await;
+    for (record, is_kept) in records.iter().zip([false, false, true]) {
+        let row = store.read(record).await.unwrap();
+        assert_eq!(row.is_some(), is_kept, "{record:?}");
+    }
 }
 
 /// Swaps the names of two kinds, which reverses their lock order.

@@ -49,6 +49,9 @@ pub(crate) const SUSPENDED_SAGAS_KIND: &str = "akt.saga.Suspended";
 /// The kind of the entities that record the types of the other kinds.
 pub(in crate::persistence) const SCHEMA_KIND: &str = "akt.schema";
 
+/// Begins the key of a kind's home settings in [`SCHEMA_KIND`]. The datacenter, a space and the kind follow.
+pub(in crate::persistence) const HOME_SETTINGS_PREFIX: &str = "akt.home ";
+
 /// The internal kinds whose keys are the names of other kinds.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(in crate::persistence) const KEYED_BY_KIND: [&str; 5] = [

@@ -149,6 +149,7 @@ impl KindRename {
         self.check_projections(db).await?;
         self.rewrite_values(db).await?;
         mark_store(db).await?;
+        self.remove_home_settings(db).await?;
         self.move_events(db).await?;
         self.move_entities(db).await.map(Some)
     }

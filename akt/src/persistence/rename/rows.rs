@@ -3,7 +3,9 @@
 use super::{KindRename, Session, bytes, number, refused, text};
 use crate::actor::StoreError;
 use crate::base::limits::STORE_PAGE;
-use crate::persistence::records::format::{HOSTS_KIND, KEYED_BY_KIND};
+use crate::persistence::records::format::{
+    HOME_SETTINGS_PREFIX, HOSTS_KIND, KEYED_BY_KIND, SCHEMA_KIND,
+};
 use crate::persistence::store::{EntityId, SLICES, Statement};
 
 /// Gives the events of the kind `$1` the positions after `$2`, by time. Clocks differ, so each event
@@ -72,6 +74,23 @@ impl KindRename {
                 "the projection {name:?} has unread events; let it catch up, or remove it"
             )))
         })
+    }
+
+    /// An agreement with another datacenter holds only for its kind of the same name, so neither name keeps one.
+    pub(super) async fn remove_home_settings(&self, db: &dyn Session) -> Result<(), StoreError> {
+        const KEYS: &str = "SELECT key FROM akt_entities WHERE kind = $1";
+        const DELETE: &str = "DELETE FROM akt_entities WHERE kind = $1 AND key = $2";
+        for row in db.run(Statement::new(KEYS, (SCHEMA_KIND,))).await? {
+            let key = bytes(&row, 0);
+            if let Ok(name) = str::from_utf8(key)
+                && let Some(name) = name.strip_prefix(HOME_SETTINGS_PREFIX)
+                && let Some((_datacenter, kind)) = name.split_once(' ')
+                && (kind == self.from || kind == self.to)
+            {
+                db.run(Statement::new(DELETE, (SCHEMA_KIND, key))).await?;
+            }
+        }
+        Ok(())
     }
 
     pub(super) async fn move_events(&self, db: &dyn Session) -> Result<(), StoreError> {

@@ -28,6 +28,7 @@ use tokio::sync::watch;
 
 use super::{moved_grains, stored_row};
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::backoff::Backoff;
 use crate::base::join::{join_all, try_join_all};
 use crate::base::limits::{DATACENTER_TIMEOUT, STORE_RETRY, STORE_TIMEOUT};
 use crate::base::time;
@@ -43,6 +44,9 @@ use crate::wire::KindId;
 
 /// How often a node compares its settings with a datacenter that has not settled on them.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Replaces that interval while a reachable datacenter stays silent, which it does forever if it does not host the kind.
+const SILENT_BACKOFF: Backoff = Backoff::exponential(COMPARE_INTERVAL, Duration::from_secs(30));
 
 /// How long a host works on a [hurried](FindGrain::is_hurried) lookup.
 const HURRIED_TIMEOUT: Duration = Duration::from_millis(500);
@@ -349,6 +353,7 @@ impl Agreement {
     }
 
     async fn compare_until_agreed(&self, hash: u64, datacenter: &str, peer: &Peer) {
+        let mut delays = SILENT_BACKOFF.delays();
         loop {
             let comparing = peer.comparing.lock().await;
             if peer.standing() == Standing::Agrees {
@@ -356,7 +361,13 @@ impl Agreement {
             }
             self.compare(hash, datacenter, peer).await;
             drop(comparing);
-            time::sleep(COMPARE_INTERVAL).await;
+
+            // An unreachable datacenter gets no request, and must be asked soon after its return.
+            let is_reachable = self.links.members(datacenter).usable().is_ok();
+            if peer.standing() != Standing::Silent || !is_reachable {
+                delays.reset();
+            }
+            time::sleep(delays.advance()).await;
         }
     }
 

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use crate::actor::StoreError;
 use crate::persistence::data::StoredKind;
 use crate::persistence::identity::record::{begin_write, commit, stored_record};
-use crate::persistence::records::format;
+use crate::persistence::records::format::{self, HOME_SETTINGS_PREFIX};
 use crate::wire::Arguments;
 
 static FIELDS: Arguments = Arguments::new(&["hash", "is_settled", "others", "undeclared"]);
@@ -72,7 +72,7 @@ impl HomeSettings {
 impl StoredKind {
     /// Returns the record's key among those of the kinds. It is part of the stored format.
     fn home_settings_key(&self, datacenter: &str) -> String {
-        format!("akt.home {datacenter} {}", self.types.name())
+        format!("{HOME_SETTINGS_PREFIX}{datacenter} {}", self.types.name())
     }
 
     pub(crate) async fn home_settings(
