@@ -565,7 +565,7 @@ fn stored<S: Saga>(
     ctx: &mut Ctx<Host<S>>,
 ) -> Option<Bytes> {
     if let Some(check) = check
-        && ctx.caller().credentials().is_some()
+        && ctx.unchecked_caller().credentials().is_some()
         && let Err(refusal) = check(&payload, &ctx.system())
     {
         ctx.entity().put(Err(rejected(refusal)));

@@ -505,11 +505,11 @@ async fn refusal_names_as_service_which_then_passes() {
     assert_eq!(keyed().await, Err(refusal));
 }
 
-fn is_internal<A>(ctx: &Ctx<A>) -> bool {
+fn is_internal<A: Actor>(ctx: &Ctx<A>) -> bool {
     ctx.caller().is_internal()
 }
 
-/// Neither a hook nor its own handlers show that it reads its caller.
+/// Only its hook shows that it reads its caller.
 #[actor]
 struct Plain;
 
@@ -519,14 +519,19 @@ impl Plain {
     fn is_trusted(&self, ctx: &Ctx<Self>) -> bool {
         is_internal(ctx)
     }
+
+    #[on(call)]
+    fn allow(&self, _call: &CallInfo) -> bool {
+        true
+    }
 }
 
 #[tokio::test]
-async fn type_that_does_not_track_its_caller_trusts_nobody() {
+async fn helper_reads_the_caller_of_a_type_with_a_hook() {
     let node = bare().start().await.unwrap();
     let plain = node.system().spawn(Plain).await.unwrap();
     assert_eq!(plain.is_trusted().await, Ok(false));
-    assert_eq!(as_service(plain.is_trusted()).await, Ok(false));
+    assert_eq!(as_service(plain.is_trusted()).await, Ok(true));
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
+use akt::actor::Caller;
 use akt::crdt::{Consistency, GCounter, Key};
 use akt::grain::live::Broadcast;
 use akt::http::Api;
@@ -59,7 +60,7 @@ fn outcome<T>(result: Result<T, impl Display>) -> String {
     result.map_or_else(|error| error.to_string(), |_| "done".to_owned())
 }
 
-async fn attempt<G: akt::grain::Grain>(effect: &str, ctx: &Ctx<G>) -> String {
+async fn attempt<G: akt::grain::Grain>(effect: &str, caller: Caller, ctx: &Ctx<G>) -> String {
     // The mark must outlast a suspension.
     tokio::task::yield_now().await;
     let account = ctx.grain::<Account>("a".into());
@@ -105,7 +106,7 @@ async fn attempt<G: akt::grain::Grain>(effect: &str, ctx: &Ctx<G>) -> String {
         "balance" => outcome(account.balance().await),
         "status" => outcome(saga.status().await),
         "replica" => outcome(data.get(&visits, Consistency::Local).await),
-        "caller" => outcome(ctx.caller().scope(account.balance()).await),
+        "caller" => outcome(caller.scope(account.balance()).await),
         other => panic!("unknown effect `{other}`"),
     }
 }
@@ -118,12 +119,12 @@ struct Page;
 impl Page {
     #[handler(http(get))]
     pub async fn read(&self, effect: String, ctx: &Ctx<Self>) -> String {
-        attempt(&effect, ctx).await
+        attempt(&effect, ctx.caller(), ctx).await
     }
 
     #[handler(http)]
     pub async fn write(&self, effect: String, ctx: &Ctx<Self>) -> String {
-        attempt(&effect, ctx).await
+        attempt(&effect, ctx.caller(), ctx).await
     }
 
     #[handler(http(get))]
@@ -154,7 +155,7 @@ struct StoredPage {
 impl StoredPage {
     #[handler(http(get))]
     pub async fn read(&self, effect: String, ctx: &Ctx<Self>) -> String {
-        attempt(&effect, ctx).await
+        attempt(&effect, ctx.caller(), ctx).await
     }
 }
 

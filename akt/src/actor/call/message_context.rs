@@ -21,7 +21,7 @@ use crate::actor::call::requester::Requester;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::call::trace;
 use crate::actor::context::Ctx;
-use crate::actor::traits::Protocol;
+use crate::actor::traits::{Actor, Protocol};
 use crate::base::limits::{BAGGAGE_BYTES, BAGGAGE_ENTRIES};
 use crate::base::time::{self, Instant};
 
@@ -675,15 +675,48 @@ impl<A> Ctx<A> {
     /// forwarded, it is [internal](Caller::is_internal).
     ///
     /// Telling the service from an unknown caller costs each local call two allocations. So akt does it only for
-    /// a type that has an `#[on(call)]` hook, or whose `#[handlers]` blocks call `.caller()`. In any other
-    /// type, the caller has its user and its certificate, but is never internal.
+    /// a type that has an `#[on(call)]` hook, or whose `#[handlers]` blocks call `.caller()`. For any other
+    /// type, a function that calls this method does not build:
+    ///
+    /// ```compile_fail,E0080
+    /// use akt::prelude::*;
+    ///
+    /// #[actor]
+    /// struct Vault;
+    ///
+    /// #[handlers]
+    /// impl Vault {
+    ///     #[handler]
+    ///     fn open(&self, ctx: &Ctx<Self>) -> bool {
+    ///         is_trusted(ctx) // Pass `&ctx.caller()` instead.
+    ///     }
+    /// }
+    ///
+    /// fn is_trusted(ctx: &Ctx<Vault>) -> bool {
+    ///     ctx.caller().is_internal()
+    /// }
+    /// # fn main() { std::hint::black_box(is_trusted as fn(&Ctx<Vault>) -> bool); }
+    /// ```
     #[must_use]
-    pub fn caller(&self) -> Caller {
+    pub fn caller(&self) -> Caller
+    where
+        A: Actor,
+    {
+        const {
+            assert!(
+                A::HAS_CALL || A::Protocol::CHECKS_CALLER,
+                "only code outside of this type's `#[handlers]` blocks calls `ctx.caller()`, so akt would not track \
+                 its callers; call `ctx.caller()` in the handler and pass the `Caller`, or add an `#[on(call)]` hook"
+            );
+        }
+        self.unchecked_caller()
+    }
+
+    /// Like [`caller`](Self::caller), for any type. If the type does not check its caller, an unknown caller
+    /// also counts as internal, so only the credentials are reliable.
+    pub(crate) fn unchecked_caller(&self) -> Caller {
         let origin = self.message_context().and_then(|context| context.origin);
         // The cell gives an origin to each message of a type that checks the caller.
-        match origin.unwrap_or(Origin::Service) {
-            Origin::Service if !self.base().vtable().checks_caller => Caller::UNKNOWN,
-            origin => origin.caller(),
-        }
+        origin.unwrap_or(Origin::Service).caller()
     }
 }

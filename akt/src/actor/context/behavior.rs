@@ -74,7 +74,7 @@ impl<A: Actor> Ctx<A> {
         let limit = self.stash_limit();
         let message = call.into_message();
         let id = self.next_id();
-        let caller = self.caller();
+        let caller = self.unchecked_caller();
         if self.stashed() >= limit {
             return Err(StashFull(Box::new(message)));
         }
