@@ -380,17 +380,47 @@ impl Sweeper {
     }
 }
 
-#[test]
-fn ordinary_host_of_a_singleton_warns_once() {
-    let warnings = akt_tests::support::Warnings::capture();
+/// Starts three nodes, of which the last registers the singleton as an ordinary grain.
+fn cluster_with_ordinary_host() -> Simulation {
     let mut sim = Simulation::new(seed(), 3, |index, node| match index {
         2 => node.grain::<Sweeper>(),
         _ => node.singleton::<Sweeper>(1),
     });
     sim.start_all();
     sim.run_for(10 * SECOND);
-    let swept = sim.run_on(0, |node| node.grain::<Sweeper>(1).sweep().into_future());
-    assert_eq!(swept, Ok(1));
+    sim
+}
+
+fn sweep(sim: &mut Simulation, node: usize) -> Result<u64, AskError> {
+    sim.run_on(node, |node| node.grain::<Sweeper>(1).sweep().into_future())
+}
+
+#[test]
+fn ordinary_host_does_not_run_a_singleton_in_a_partition() {
+    let mut sim = cluster_with_ordinary_host();
+    sim.partition(&[2]);
+    sim.run_for(20 * SECOND);
+    let refusal = sweep(&mut sim, 2).unwrap_err();
+    assert!(
+        refusal.to_string().contains("may still run it"),
+        "{refusal}"
+    );
+}
+
+#[test]
+fn ordinary_host_takes_over_once_the_strict_hosts_have_left() {
+    let mut sim = cluster_with_ordinary_host();
+    sim.shutdown(0);
+    sim.shutdown(1);
+    sim.run_for(20 * SECOND);
+    assert_eq!(sweep(&mut sim, 2), Ok(1));
+}
+
+#[test]
+fn ordinary_host_of_a_singleton_warns_once() {
+    let warnings = akt_tests::support::Warnings::capture();
+    let mut sim = cluster_with_ordinary_host();
+    assert_eq!(sweep(&mut sim, 0), Ok(1));
     // The layout changes again, and still has a strict host.
     sim.crash(1);
     sim.run_for(15 * SECOND);

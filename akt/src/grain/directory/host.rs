@@ -23,6 +23,7 @@ use crate::actor::{SendFault, SpawnError, StopKind, StopReason, WireName};
 use crate::base::panic::catch;
 use crate::base::{is_simulated, limits};
 use crate::cluster::control::Shard;
+use crate::cluster::strict_kind;
 use crate::grain::directory::activation::{Fault, Live, Parcel};
 use crate::grain::directory::admission::Entrance;
 use crate::grain::directory::backlog::{feed_marker, migration_failed};
@@ -299,6 +300,13 @@ impl Host {
                 .foreign_home(self.name.kind_id(), &entry.bytes())
         {
             return Err(SendFault::WrongDatacenter(home.into()));
+        }
+        // This node has no lease, so nothing would keep the lost node from running the grain too.
+        let marker = strict_kind(entry.kind());
+        if !kind.is_strict() && self.router.coordinator.view().lost_kinds.contains(&marker) {
+            let why = "a node that hosts this kind as strict or as a singleton is down, and may still run it; \
+                 register the kind the same way on every node, or restart this node if the kind is no longer strict";
+            return Err(SendFault::GrainNotStarted(why.into()));
         }
         if entry.failed_starts.load(Ordering::Relaxed) >= limits::GRAIN_ACTIVATION_ATTEMPTS {
             let why = "each activation ended before it had handled a message";

@@ -1,5 +1,6 @@
 //! The handoff state of one node: its roster, the published view and the progress of rounds.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -53,6 +54,8 @@ pub(in crate::grain) struct View {
     /// The participants other than this node.
     pub(in crate::grain) peers: Arc<[NodeId]>,
     pub(super) contacts: Arc<[NodeId]>,
+    /// See [`Roster::lost_kinds`].
+    pub(in crate::grain) lost_kinds: Arc<BTreeSet<KindId>>,
     /// The earlier layouts back to the last settled one, or `None` if they are unknown.
     history: Option<Vec<Arc<Layout>>>,
 }
@@ -323,7 +326,10 @@ impl Coordinator {
         if view.identity() != old.identity() {
             view.epoch.0 += 1;
         }
-        if view.epoch != old.epoch || view.is_provisional != old.is_provisional {
+        if view.epoch != old.epoch
+            || view.is_provisional != old.is_provisional
+            || view.lost_kinds != old.lost_kinds
+        {
             self.publish(&mut state, view);
             self.round_wanted.notify_one();
         }
@@ -368,6 +374,7 @@ impl Coordinator {
             is_withdrawn: roster.is_withdrawn(self.me),
             peers: peers.filter(|node| *node != self.me).collect(),
             contacts: roster.contacts().into(),
+            lost_kinds: Arc::new(roster.lost_kinds()),
             ..old.clone()
         };
         if let Some(layout) = layout {

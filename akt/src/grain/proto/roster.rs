@@ -210,6 +210,13 @@ impl Roster {
         })
     }
 
+    /// Returns the kinds and markers of the nodes that are down, but may still be running.
+    pub(in crate::grain) fn lost_kinds(&self) -> BTreeSet<KindId> {
+        let down = self.peers.values().filter(|peer| peer.was_down);
+        let kinds = down.filter_map(|peer| peer.status.as_ref()?.kinds());
+        kinds.flatten().copied().collect()
+    }
+
     /// Readmits a node that was down, once one of the two sides has discarded its activations.
     pub(in crate::grain) fn readmit(&mut self, node: NodeId) {
         if let Some(peer) = self.peers.get_mut(&node) {
