@@ -208,21 +208,24 @@ async fn oversized_snapshot_is_skipped() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn watched_handler_that_emits_warns_once() {
-    let logs = akt_tests::support::Warnings::capture();
-    let count = || logs.take().matches("a watched handler emits").count();
-    let node = node_at(MemoryStore::new(), 0).await;
-    let account = node.grain::<Account>("a".into());
+async fn watched_handler_cannot_emit_or_delete() {
+    let store = MemoryStore::new();
+    let account = account(&store).await;
 
+    // Neither a handler that could emit, nor another caller's event, ends a view.
+    let mut unchanged = account.emit(Vec::new()).watch();
+    assert_eq!(soon(unchanged.recv()).await, Some(Ok(())));
     let mut balance = account.read().watch();
     assert_eq!(soon(balance.recv()).await, Some(Ok((0, 0))));
     account.emit(vec![Deposited(5)]).await.unwrap();
     assert_eq!(soon(balance.recv()).await, Some(Ok((5, 1))));
-    assert_eq!(count(), 0);
+    drop((unchanged, balance));
 
-    for expected in [1, 0] {
-        let mut deposits = account.emit(vec![Deposited(1)]).watch();
-        assert_eq!(soon(deposits.recv()).await, Some(Ok(())));
-        assert_eq!(count(), expected);
+    let emitting = account.emit(vec![Deposited(1)]).watch();
+    for mut view in [emitting, account.close().watch()] {
+        let refusal = soon(view.recv()).await.unwrap().unwrap_err();
+        assert!(refusal.to_string().contains("only reads"), "{refusal}");
+        assert_eq!(soon(view.recv()).await, None);
     }
+    assert_eq!(numbers(&store).await, [1]);
 }

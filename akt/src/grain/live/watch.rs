@@ -21,7 +21,8 @@ impl<P: WireProtocol, T, E> Call<'_, P, T, E> {
     /// Returns a stream of the handler's current result, and then of each different one.
     ///
     /// The target must be a grain, and the handler must be public and take `&self`. Otherwise the
-    /// stream yields an error. The caller is that of the current
+    /// stream yields an error. So it does if the handler emits an event or deletes the state, and that
+    /// change is discarded. The caller is that of the current
     /// [`MessageContext`](crate::actor::MessageContext).
     ///
     /// ```

@@ -15,6 +15,7 @@ use crate::actor::cell::turn::Turn;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::step::{Access, Fact, Gate};
+use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
 
 /// The most consecutive activations whose stop refreshes the views. A start hook can make other actors
@@ -151,17 +152,26 @@ impl Turn<'_> {
         }
     }
 
-    /// A handler that takes `&self` can still emit events, or delete the state.
-    pub(super) fn before_commit(&mut self, gate: &dyn Gate, access: Access) {
-        if let Some(subscribed) = self.subscribed() {
-            let has_changed = gate.step().has_emitted_or_deleted;
-            subscribed.has_changed |= has_changed;
-            // A read that was deferred or refused leaves the flag set for a hook or callback.
-            let is_view_read = std::mem::take(&mut subscribed.is_view_read);
-            if has_changed && is_view_read && access == Access::Read {
-                gate.note(Fact::ChangingView);
-            }
+    /// A handler that takes `&self` can still emit events, or delete the state. That fails a view's read, which
+    /// would otherwise cause the next one.
+    pub(super) fn before_commit(
+        &mut self,
+        gate: &dyn Gate,
+        access: Access,
+    ) -> Result<(), StoreError> {
+        let Some(subscribed) = self.subscribed() else {
+            return Ok(());
+        };
+        let has_changed = gate.step().has_emitted_or_deleted;
+        // A read that was deferred or refused leaves the flag set for a hook or callback.
+        let is_view_read = std::mem::take(&mut subscribed.is_view_read);
+        if has_changed && is_view_read && access == Access::Read {
+            gate.note(Fact::ChangingView);
+            let detail = "a watched handler cannot emit an event or delete the state; watch a handler that only reads";
+            return Err(StoreError::new(StoreErrorKind::Rejected, detail));
         }
+        subscribed.has_changed |= has_changed;
+        Ok(())
     }
 
     pub(super) fn set_view_read(&mut self, is_view_read: bool) {

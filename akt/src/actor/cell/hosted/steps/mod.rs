@@ -603,13 +603,7 @@ impl Turn<'_> {
         if self.has_changed_since_savepoint() {
             gate.note(Fact::ChangedCell);
         }
-        #[cfg(feature = "cluster")]
-        self.before_commit(&*gate, access);
-        #[cfg(feature = "cluster")]
-        self.report_change_at_stop(&*gate, access);
-        let committed = self
-            .stored()
-            .map_or(Ok(()), |state| gate.commit(state, access));
+        let committed = self.commit_step(&*gate, access);
         if let Err(error) = &committed {
             log::error(
                 &self.base().log_path(),
@@ -626,6 +620,16 @@ impl Turn<'_> {
             self.release_savepoint();
         }
         Ok(committed?)
+    }
+
+    fn commit_step(&mut self, gate: &dyn Gate, access: Access) -> Result<(), StoreError> {
+        #[cfg(feature = "cluster")]
+        {
+            self.before_commit(gate, access)?;
+            self.report_change_at_stop(gate, access);
+        }
+        self.stored()
+            .map_or(Ok(()), |state| gate.commit(state, access))
     }
 
     /// Drops the parked future and rolls its step back, if it has failed to read a collection.
