@@ -12,7 +12,7 @@ use super::problem::{Class, Problem};
 use super::request::{self, IDEMPOTENCY_KEY};
 use super::response::Json;
 use super::route::Service;
-use super::serde_warnings::RouteShape;
+use super::serde_checks::RouteShape;
 use crate::actor::Caller;
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_TIMEOUT};
 use crate::base::time;

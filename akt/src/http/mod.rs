@@ -58,7 +58,7 @@ mod response;
 mod route;
 #[cfg(feature = "saga")]
 mod saga;
-mod serde_warnings;
+mod serde_checks;
 mod serve;
 mod socket;
 mod unique_fields;

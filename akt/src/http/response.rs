@@ -9,7 +9,7 @@ use super::handler_error::encode_error;
 use super::operation::encode;
 use super::problem::Problem;
 use super::route::json_response;
-use super::serde_warnings::RouteShape;
+use super::serde_checks::RouteShape;
 use crate::grain::CallError;
 use crate::wire::json::{Direction, Shape};
 use crate::wire::{AlignedBuffer, Schema, WireType};

@@ -335,3 +335,27 @@ fn route_serves_a_generic_type_in_the_form_that_it_declares_or_fails() {
         assert_eq!(reply(server.get(path)), expected, "{path}");
     }
 }
+
+/// Its attribute also concerns requests, but it can only be written.
+#[message]
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Receipt {
+    line_count: u8,
+}
+
+#[test]
+fn route_refuses_a_type_whose_serde_attribute_it_would_ignore() {
+    let runtime = runtime();
+    let node = runtime.wait(bare().start()).unwrap();
+    let api = Api::new(node.system())
+        .public_route("/read", post(async |_: Json<Receipt>| ()))
+        .public_route("/write", get(async || Json(Receipt { line_count: 1 })))
+        .public_route("/declined", post(async |_: Json<Never>| ()));
+    let server = Server::start(&runtime, node.system(), 0, api.public());
+
+    let refused = server.post("/read", json!({ "line_count": 1 }));
+    problem(&refused, 500, "internal");
+    assert_eq!(reply(server.get("/write")), json!({ "lineCount": 1 }));
+    assert_eq!(server.post("/declined", json!({ "id": "2" })).status, 200);
+}

@@ -54,22 +54,17 @@ impl MessageSerde {
         }
     }
 
-    /// Returns the declarations that have no effect if akt has not found the impl for this direction.
-    fn ignored(&self, direction: Direction) -> Option<IgnoredSerde> {
+    /// Returns an attribute that has no effect if akt has not found the impl for this direction.
+    fn ignored_option(&self, direction: Direction) -> Option<String> {
         if self.has_opted_out {
             return None;
         }
-        let options = self.options.iter();
-        let options = options.filter(|option| has_effect(option, direction));
-        let mut declarations: Vec<_> = options.map(describe).collect();
-        if is_derived(&self.options, direction) {
-            let name = direction.choose("Deserialize", "Serialize");
-            declarations.push(format!("`derive({name})`"));
-        }
-        (!declarations.is_empty()).then_some(IgnoredSerde {
-            rust_name: self.code.rust_name,
-            declarations,
-        })
+        let option = self.options.iter().find(|it| has_effect(it, direction))?;
+        Some(format!(
+            "`{}` has {}",
+            self.code.rust_name,
+            describe(option)
+        ))
     }
 
     /// Returns `true` if this is a generic message whose impl akt finds only if it knows the type arguments.
@@ -111,13 +106,6 @@ fn has_impl(code: SerdeCode, direction: Direction) -> bool {
         Direction::Input => code.read.is_some(),
         Direction::Output => code.write.is_some(),
     }
-}
-
-/// A message that declares something for serde, but whose impl akt has not found.
-pub(crate) struct IgnoredSerde {
-    pub(crate) rust_name: &'static str,
-    /// Such as ``"`skip_serializing` on `password`"``.
-    pub(crate) declarations: Vec<String>,
 }
 
 impl Shapes {
@@ -218,22 +206,28 @@ impl Shapes {
         is_found
     }
 
-    /// Finds the messages in `roots` whose serde declarations have no effect, although nobody chose that.
-    pub(crate) fn ignored_serde(
+    /// Fails if `roots` contain a message whose serde attributes would have no effect, although nobody chose that.
+    pub(crate) fn check_ignored_options(
         &self,
         roots: Vec<&Shape>,
         direction: Direction,
-    ) -> Vec<IgnoredSerde> {
-        let mut found = Vec::new();
+    ) -> Result<(), String> {
+        let mut found = None;
         self.walk(roots, &mut |shape| {
-            if self.serde_type(shape, direction).is_some() {
+            if found.is_some() || self.serde_type(shape, direction).is_some() {
                 return false;
             }
             let serde = self.message_serde(shape);
-            found.extend(serde.and_then(|serde| serde.ignored(direction)));
+            found = serde.and_then(|serde| serde.ignored_option(direction));
             true
         });
-        found
+        let Some(option) = found else { return Ok(()) };
+        Err(format!(
+            "{option}, which HTTP {} would ignore; implement `{}` for the type and its type arguments, or write \
+             `#[message(serde = false)]` to use akt's JSON",
+            direction.choose("requests", "responses"),
+            direction.choose("Deserialize", "Serialize"),
+        ))
     }
 }
 

@@ -1,9 +1,4 @@
-//! Refuses the types whose skipped fields a route would carry or whose serde impls it would miss, and warns of
-//! serde declarations for a direction in which a type has no impl.
-
-use std::collections::BTreeSet;
-
-use parking_lot::Mutex;
+//! Refuses the types whose serde impls or attributes a route would ignore.
 
 use super::Api;
 use super::problem::Problem;
@@ -28,7 +23,6 @@ impl Api {
             if let Err(reason) = check_serde(&self.shapes, &roots, direction) {
                 panic!("{reason}");
             }
-            warn_of_ignored(&self.shapes, roots, direction);
         }
     }
 }
@@ -42,39 +36,16 @@ pub(super) struct RouteShape {
 impl RouteShape {
     /// Fails if a part has no JSON form, or if that form would wrongly differ from serde's.
     pub(super) fn of(ty: WireType, direction: Direction) -> Result<Self, Problem> {
-        /// An API does not know the types of its hand-written routes at startup, so each is reviewed when it is
-        /// first used. This has a few entries for each type in the program.
-        static REVIEWED: Mutex<BTreeSet<(&str, Direction)>> = Mutex::new(BTreeSet::new());
-
         let mut shapes = Shapes::default();
         let root = shapes.add(ty).map_err(not_plain_data)?;
         let checked = check_serde(&shapes, &[&root], direction);
         checked.map_err(Problem::internal)?;
-
-        let is_first_use = REVIEWED.lock().insert((ty.rust_name, direction));
-        if is_first_use {
-            warn_of_ignored(&shapes, vec![&root], direction);
-        }
         Ok(Self { shapes, root })
     }
 }
 
 fn check_serde(shapes: &Shapes, roots: &[&Shape], direction: Direction) -> Result<(), String> {
     shapes.check_skipped_items(roots.to_vec(), direction)?;
-    shapes.check_generic_impls(roots.to_vec(), direction)
-}
-
-fn warn_of_ignored(shapes: &Shapes, roots: Vec<&Shape>, direction: Direction) {
-    let (place, needed) = match direction {
-        Direction::Input => ("requests", "Deserialize"),
-        Direction::Output => ("responses", "Serialize"),
-    };
-    for ignored in shapes.ignored_serde(roots, direction) {
-        tracing::warn!(
-            r#type = ignored.rust_name,
-            ignored = ignored.declarations.join(", "),
-            "HTTP {place} ignore what this type declares for serde; implement `{needed}` for it and its \
-             type arguments. To keep akt's JSON, write `#[message(serde = false)]`"
-        );
-    }
+    shapes.check_generic_impls(roots.to_vec(), direction)?;
+    shapes.check_ignored_options(roots.to_vec(), direction)
 }
