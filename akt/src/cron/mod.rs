@@ -72,7 +72,7 @@ impl Cron {
     /// Uses the system's time zone database, or a bundled one if that lacks the zone.
     ///
     /// # Errors
-    /// Fails if the expression is invalid, ambiguous or too long, or the time zone is unknown.
+    /// Fails if the expression is invalid, ambiguous or too long, its date does not exist, or the time zone is unknown.
     pub fn parse(expression: &str, zone: &str) -> Result<Self, ScheduleError> {
         Self::read_new(expression, zone, false)
     }
@@ -83,7 +83,8 @@ impl Cron {
     /// `FRI-MON`. An offset from the last day, such as `L-2`, is not supported.
     ///
     /// # Errors
-    /// Fails if the expression is invalid, too long or restricts both day fields, or the time zone is unknown.
+    /// Fails if the expression is invalid, too long or restricts both day fields, its date does not exist, or the
+    /// time zone is unknown.
     pub fn parse_quartz(expression: &str, zone: &str) -> Result<Self, ScheduleError> {
         Self::read_new(expression, zone, true)
     }
@@ -97,13 +98,17 @@ impl Cron {
             });
         }
         let cron = Self::read(expression, zone, is_quartz)?;
-        match ambiguity::find(expression, is_quartz) {
-            Some(reason) => Err(ScheduleError::Expression {
+        if let Some(reason) = ambiguity::find(expression, is_quartz) {
+            return Err(ScheduleError::Expression {
                 expression: expression.to_owned(),
                 reason: reason.to_owned(),
-            }),
-            None => Ok(cron),
+            });
         }
+        // The search does not start now, because a program must still start after its date has passed.
+        if cron.next(SystemTime::UNIX_EPOCH).is_none() {
+            return Err(ScheduleError::Never(expression.to_owned()));
+        }
+        Ok(cron)
     }
 
     /// Returns the expression and its dialect as one string.
@@ -294,7 +299,7 @@ impl<A: Actor> TimerSetup<'_, A> {
     /// Delivers a message built by `call` whenever `cron` matches.
     ///
     /// The timer follows the system clock as [`Scheduler::cron`] does, and
-    /// [`starting_after`](Self::starting_after) skips the ticks before its delay. If no matching time is left,
+    /// [`starting_after`](Self::starting_after) skips the ticks before its delay. If its last time has passed,
     /// this logs a warning, and only cancels the timer with the same key.
     ///
     /// ```
@@ -332,7 +337,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         tracing::warn!(
             actor.path = ?self.ctx.path(),
             expression = cron.expression,
-            "a cron timer would never fire; choose a date that exists and has not passed"
+            "a cron timer would never fire; choose a date that has not passed"
         );
         self.ctx.cancel_timer(&self.key);
     }

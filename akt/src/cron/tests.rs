@@ -224,8 +224,18 @@ fn parse_errors_name_the_problem() {
     }
     let error = Cron::parse("* * * * *", "Europe/Atlantis").expect_err("no such zone");
     assert_eq!(error, ScheduleError::Zone("Europe/Atlantis".to_owned()));
-    let never = Cron::parse("0 0 0 30 2 *", "UTC").expect("a valid expression");
-    assert_eq!(never.next(utc("2026-01-01T00:00:00Z")), None);
+}
+
+#[test]
+fn date_must_exist_but_may_be_rare_or_past() {
+    for parse in [Cron::parse, Cron::parse_quartz] {
+        let never = "0 0 0 30 2 ?";
+        let error = parse(never, "UTC").expect_err(never);
+        assert_eq!(error, ScheduleError::Never(never.to_owned()));
+        for valid in ["0 0 0 29 2 ?", "0 0 0 1 1 ? 1999", "0 0 0 1 1 ? 2100"] {
+            assert!(parse(valid, "UTC").is_ok(), "{valid}");
+        }
+    }
 }
 
 /// Returns the days of January 2026, which begins on a Thursday, with a match in its first week.
