@@ -396,10 +396,14 @@ pub(crate) fn event(document: &Document) -> Result<Event, StoreError> {
     })
 }
 
+pub(crate) fn record_name(document: &Document) -> Result<Bytes, StoreError> {
+    hex_bytes(document, "name")
+}
+
 pub(crate) fn record(document: &Document) -> Result<Record, StoreError> {
     Ok(Record {
         entity: entity(document)?,
-        name: hex_bytes(document, "name")?,
+        name: record_name(document)?,
         data: bytes(document, "data")?,
         due: optional_number(document, "due")?,
     })

@@ -10,6 +10,7 @@ use akt::persistence::store::{
     DueBy, DuePage, EntityId, EntryStore, IndexedStore, Loaded, PageLimit, RangeRemoval, Record,
     RecordId, RecordPage, RecordRange, StoreFuture,
 };
+use bytes::Bytes;
 use mongodb::ClientSession;
 use mongodb::bson::{Document, doc};
 
@@ -158,6 +159,28 @@ impl IndexedStore for Backend {
                     .limit(limit),
             ),
         )
+    }
+
+    fn scan_names(
+        &self,
+        after: Vec<RecordId>,
+        before: Bytes,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Vec<Bytes>>> {
+        let read = |id: RecordId| -> StoreFuture<'_, Vec<Bytes>> {
+            let first = record_id(&id.entity, &id.name);
+            let filter = doc! { "_id": { "$gt": first, "$lt": record_id(&id.entity, &before) } };
+            let query = Query::new(layout::BY_ID, filter).sort(doc! { "_id": 1 });
+            let query = query.fields(doc! { "name": 1 }).limit(limit);
+            Box::pin(async move {
+                self.fetch(query)
+                    .await?
+                    .iter()
+                    .map(layout::record_name)
+                    .collect()
+            })
+        };
+        run_concurrently(after.into_iter().map(read).collect())
     }
 
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {

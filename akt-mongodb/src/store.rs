@@ -267,6 +267,18 @@ impl IndexedStore for MongoStore {
         })
     }
 
+    fn scan_names(
+        &self,
+        after: Vec<RecordId>,
+        before: Bytes,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Vec<Bytes>>> {
+        let needs = Needs::each(after.iter().map(|id| &id.entity), Needs::entity);
+        self.run(needs, Repeatable, move |backend| async move {
+            backend.scan_names(after, before, limit).await
+        })
+    }
+
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         let needs = Needs::each(queries.iter().map(|due| &due.entity), Needs::entity);
         self.run(needs, Repeatable, move |backend| async move {

@@ -163,6 +163,7 @@ impl IndexedStore for Wrapper {
         std::convert::identity;
         fn find<'a>(records: Vec<RecordId>) -> Vec<Record>;
         fn scan<'a>(entity: &'a EntityId, after: &'a [u8], before: &'a [u8], limit: usize) -> Vec<Record>;
+        fn scan_names<'a>(after: Vec<RecordId>, before: Bytes, limit: usize) -> Vec<Vec<Bytes>>;
         fn due_pages<'a>(queries: Vec<DueBy>, limit: PageLimit) -> Vec<DuePage>;
         fn due_in_order<'a>(queries: Vec<DueBy>, limit: usize) -> Vec<Record>;
         fn remove<'a>(records: Vec<Record>) -> ();

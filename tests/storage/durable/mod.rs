@@ -39,6 +39,7 @@ mod index_stores;
 mod instantiations;
 mod isolation;
 mod key_age;
+mod key_hashes;
 mod keys;
 mod locks;
 mod lost_keys;

@@ -6,6 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use akt::persistence::StoreSource;
 
 use crate::durable::fixtures::*;
+use crate::durable::key_hashes::LOOKUPS_PER_PAGE;
 
 mod first {
     use super::*;
@@ -141,6 +142,22 @@ async fn key_holds_through_a_rename_and_its_rollback() {
     let node = start_as::<first::Till>(store, 0).await;
     let retry = till(&node).charge(2).idempotency_key("l");
     assert_eq!(retry.await, Ok(7));
+}
+
+#[tokio::test(start_paused = true)]
+async fn hashes_include_a_key_under_its_former_handler() {
+    let store = MemoryStore::new();
+    let node = start_as::<first::Till>(store.clone(), 0).await;
+    assert_eq!(till(&node).charge(5).idempotency_key("k").await, Ok(5));
+    node.shutdown().await;
+
+    let node = start_as::<second::Till>(store, 0).await;
+    let renamed = node.grain::<second::Till>("a".into());
+    for key in 0..=LOOKUPS_PER_PAGE {
+        let debit = renamed.debit(1, 0).idempotency_key(key.to_string());
+        debit.await.unwrap();
+    }
+    assert_eq!(renamed.debit(5, 0).idempotency_key("k").await, Ok(5));
 }
 
 #[tokio::test(start_paused = true)]

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::durable::aborts::pair;
 use crate::durable::fixtures::*;
+use crate::durable::key_hashes::LOOKUPS_PER_PAGE;
 
 macro_rules! release {
     ($module:ident { $($field:tt)* }) => {
@@ -127,6 +128,23 @@ async fn key_outlasts_a_purge_or_an_erasure_on_sqlite() {
 #[ignore = "needs PostgreSQL"]
 async fn key_outlasts_a_purge_or_an_erasure_on_postgres() {
     check_across_nodes(crate::durable::postgres::database("transaction_keys").await).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn retired_key_is_found_by_a_grain_that_has_read_its_hashes() {
+    let node = encrypted(MemoryStore::new(), MemoryKeyStore::new());
+    let node = node.start().await.unwrap();
+    assert_eq!(pay_both(&node, 0, 30).await, paid_once());
+    let stored = node.stored::<Purse>().entity(&0).unwrap();
+    stored.purge().await.unwrap();
+
+    let purse = node.grain::<Purse>(0);
+    for key in 0..=LOOKUPS_PER_PAGE {
+        let nothing = purse.pay(first::Payment::default());
+        nothing.idempotency_key(key.to_string()).await.unwrap();
+    }
+    assert_eq!(pay_both(&node, 0, 30).await, paid_once());
+    assert_eq!(purse.paid().await, Ok(0));
 }
 
 #[tokio::test]

@@ -49,8 +49,11 @@ pub(crate) const CLIENT_RETRY_TIME: Duration = Duration::from_mins(30);
 /// The number of keys for akt's own retries after which an activation schedules their deletion.
 pub(crate) const RETRY_KEYS_PER_TASK: usize = 64;
 
-/// The number of idempotency keys that a new entity can handle without asking the store for them.
-pub(crate) const IDEMPOTENCY_HASHES: usize = 1024;
+/// The most idempotency keys whose hashes an activation keeps, at four bytes each. With more, it looks each key up.
+pub(crate) const IDEMPOTENCY_HASHES: usize = 8192;
+
+/// The number of lookups of new idempotency keys after which an activation reads a page of its keys' names.
+pub(crate) const LOOKUPS_PER_KEY_PAGE: u8 = 8;
 
 /// The number of a hand-written route's latest calls to one handler that each further call describes to its grain.
 pub(crate) const REQUEST_HISTORY_CALLS: usize = 256;

@@ -100,6 +100,15 @@ impl IndexedStore for Encrypted {
         })
     }
 
+    fn scan_names(
+        &self,
+        after: Vec<RecordId>,
+        before: Bytes,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Vec<Bytes>>> {
+        self.inner.scan_names(after, before, limit)
+    }
+
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         Box::pin(async move {
             let found = self.inner.due_in_order(queries, limit).await?;

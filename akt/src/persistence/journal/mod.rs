@@ -29,6 +29,7 @@ use super::journal::epochs::{Raises, raise_all};
 use super::journal::polling::Poller;
 use super::journal::restore::RestoreDetector;
 use super::journal::sharing::Sharing;
+use super::records::record_kind::RecordKind;
 use super::records::task::TaskEvent;
 use super::store::{
     Activation, Claim, DueBy, DuePage, EntityId, Loaded, PageLimit, Record, RecordId, StoreFuture,
@@ -38,7 +39,9 @@ use super::task_failure::Policy;
 use super::{Store, StoreError, StoreErrorKind, StoreSource};
 use crate::actor::ReplySink;
 use crate::actor::admission::Admission;
-use crate::base::limits::{LOOKUP_RECORD_BYTES, STORE_BATCH_BYTES, STORE_RECOVERIES};
+use crate::base::limits::{
+    DURABLE_NAME_BYTES, LOOKUP_RECORD_BYTES, STORE_BATCH_BYTES, STORE_PAGE, STORE_RECOVERIES,
+};
 use crate::base::time::Pulse;
 use crate::dispatch::Handle;
 use crate::system::ActorSystem;
@@ -84,6 +87,7 @@ pub(crate) struct Connection {
     pub(super) transactions: Arc<Batcher<Vec<Write>, WriteOutcome>>,
     pub(super) loads: Arc<Batcher<EntityId, Option<Loaded>>>,
     lookups: Arc<Batcher<Vec<RecordId>, Vec<Record>>>,
+    key_pages: Arc<Batcher<RecordId, Vec<Bytes>>>,
     due_reads: Arc<Batcher<DueBy, DuePage>>,
     poller: Option<Poller>,
 }
@@ -98,6 +102,20 @@ impl Connection {
         // Counting the size of the results bounds a query.
         let bytes = records.len() * LOOKUP_RECORD_BYTES;
         self.lookups.submit(entity, records, bytes).await
+    }
+
+    /// Reads the names of an entity's next [`STORE_PAGE`] idempotency keys, in a query that other entities share.
+    pub(super) async fn key_names(
+        &self,
+        entity: EntityId,
+        after: Bytes,
+    ) -> Result<Vec<Bytes>, StoreError> {
+        let start = RecordId {
+            entity: entity.clone(),
+            name: after,
+        };
+        let bytes = STORE_PAGE * DURABLE_NAME_BYTES;
+        self.key_pages.submit(entity, start, bytes).await
     }
 
     /// Reads a page of an entity's due records. Pages of the default size share a query with other entities.
@@ -121,6 +139,11 @@ fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_,
         let take = |group: &Vec<RecordId>| group.iter().filter_map(|id| found.remove(id)).collect();
         Ok(groups.iter().map(take).collect())
     })
+}
+
+fn read_key_names(store: &dyn Store, after: Vec<RecordId>) -> StoreFuture<'_, Vec<Vec<Bytes>>> {
+    let end = Bytes::copy_from_slice(&RecordKind::Key.end());
+    store.scan_names(after, end, STORE_PAGE)
 }
 
 fn read_due(store: &dyn Store, queries: Vec<DueBy>) -> StoreFuture<'_, Vec<DuePage>> {
@@ -389,6 +412,13 @@ impl Journal {
                     self,
                     Concurrency::Serial,
                     find_groups,
+                ),
+                key_pages: Batcher::new(
+                    &store,
+                    &Arc::default(),
+                    self,
+                    Concurrency::Serial,
+                    read_key_names,
                 ),
                 due_reads: Batcher::new(
                     &store,

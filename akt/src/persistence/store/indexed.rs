@@ -25,6 +25,17 @@ pub trait IndexedStore: Send + Sync {
         limit: usize,
     ) -> StoreFuture<'a, Vec<Record>>;
 
+    /// Like [`scan`](Self::scan), but returns only names, and for several entities: those that follow
+    /// each of `after` in its entity. The entities are distinct, and the results are in the same order.
+    ///
+    /// This should not read the records' data.
+    fn scan_names(
+        &self,
+        after: Vec<RecordId>,
+        before: Bytes,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Vec<Bytes>>>;
+
     /// Returns a page for each query: the entity's first records whose due time is 0, followed by the
     /// first others that are due. `limit` applies to each of the two groups. The entities are distinct.
     ///

@@ -2,6 +2,8 @@
 
 use std::ops::Bound::{Excluded, Unbounded};
 
+use bytes::Bytes;
+
 use super::{MemoryStore, StoredRecord};
 use crate::persistence::store::{
     Activation, DueBy, DuePage, EntityId, IndexedStore, Loaded, PageLimit, Record, RecordId,
@@ -68,6 +70,27 @@ impl IndexedStore for MemoryStore {
                 .take(limit)
                 .map(|(_, stored)| stored.record.clone())
                 .collect()
+        })
+    }
+
+    fn scan_names(
+        &self,
+        after: Vec<RecordId>,
+        before: Bytes,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Vec<Bytes>>> {
+        self.query(move |data| {
+            let page = |id: &RecordId| -> Vec<Bytes> {
+                let range = (Excluded(&*id.name), Unbounded);
+                let entity = data.entities.get(&id.entity).into_iter();
+                let records = entity.flat_map(|entity| entity.records.range::<[u8], _>(range));
+                let names = records.map(|(name, _)| name.clone());
+                names
+                    .take_while(|name| *name < before)
+                    .take(limit)
+                    .collect()
+            };
+            after.iter().map(page).collect()
         })
     }
 

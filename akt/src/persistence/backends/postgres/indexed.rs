@@ -98,6 +98,32 @@ impl IndexedStore for PostgresStore {
         })
     }
 
+    fn scan_names(
+        &self,
+        after: Vec<RecordId>,
+        before: Bytes,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Vec<Bytes>>> {
+        const SELECT: &str = "
+            SELECT ARRAY(
+                SELECT name FROM akt_records
+                WHERE kind = w.kind AND key = w.key AND name > w.after AND name < $4 ORDER BY name LIMIT $5
+            ) FROM unnest($1::text[], $2::bytea[], $3::bytea[]) WITH ORDINALITY w (kind, key, after, i) ORDER BY i";
+        Box::pin(async move {
+            let kinds: Vec<_> = after.iter().map(|id| &*id.entity.kind).collect();
+            let keys: Vec<_> = after.iter().map(|id| &*id.entity.key).collect();
+            let names: Vec<_> = after.iter().map(|id| &*id.name).collect();
+            let before = &*before;
+            let limit = int(limit);
+            self.readers
+                .query_map(SELECT, &[&kinds, &keys, &names, &before, &limit], |row| {
+                    let page: Vec<&[u8]> = row.get(0);
+                    page.into_iter().map(Bytes::copy_from_slice).collect()
+                })
+                .await
+        })
+    }
+
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         let pages = self.due_pages(queries, PageLimit::of_count(limit));
         Box::pin(async move { pages.await.map(DuePage::join) })

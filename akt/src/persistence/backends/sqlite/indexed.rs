@@ -61,6 +61,28 @@ impl IndexedStore for SqliteStore {
         })
     }
 
+    fn scan_names(
+        &self,
+        after: Vec<RecordId>,
+        before: Bytes,
+        limit: usize,
+    ) -> StoreFuture<'_, Vec<Vec<Bytes>>> {
+        self.read(move |db| {
+    let db = db.unchecked_transaction()?;
+    // SQLite would compile the statement again for each limit that is bound to it.
+    let mut select = db.prepare_cached(
+        "SELECT name FROM akt_records WHERE kind = ? AND key = ? AND name > ? AND name < ? ORDER BY name",
+    )?;
+    let mut pages = Vec::with_capacity(after.len());
+    for RecordId { entity, name } in &after {
+        let parameters = (&*entity.kind, &*entity.key, &**name, &*before);
+        let names = select.query_map(parameters, |row| row.get::<_, Vec<u8>>(0).map(Bytes::from))?;
+        pages.push(names.take(limit).collect::<Result<Vec<_>>>()?);
+    }
+    Ok(pages)
+})
+    }
+
     fn due_in_order(&self, queries: Vec<DueBy>, limit: usize) -> StoreFuture<'_, Vec<Record>> {
         let pages = self.due_pages(queries, PageLimit::of_count(limit));
         Box::pin(async move { pages.await.map(DuePage::join) })

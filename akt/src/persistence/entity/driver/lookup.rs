@@ -39,9 +39,25 @@ pub(crate) fn start_lookup(entity: &Entity) {
                 Err(error) => Known::Failed(entity.named(&error)),
             }
         };
-        let known = lookup.keys.iter().map(judge).collect();
-        entity.core().end_lookup(lookup.keys, known);
+        let known: Vec<_> = lookup.keys.iter().map(judge).collect();
+        let next_page = {
+            let mut core = entity.core();
+            let next_page = core.count_lookup(&lookup.keys, &known);
+            core.end_lookup(lookup.keys, known);
+            next_page
+        };
+
+        if let Some(after) = next_page {
+            // After a failure, the entity continues to look its keys up, and reads the page again later.
+            let page = Box::pin(read_key_names(entity, after)).await.ok();
+            entity.core().end_key_page(page.as_deref());
+        }
     });
+}
+
+async fn read_key_names(entity: &Entity, after: Bytes) -> Result<Vec<Bytes>, StoreError> {
+    let connection = entity.journal.connect().await?;
+    connection.key_names(entity.id.clone(), after).await
 }
 
 /// Returns the records that exist, by name.

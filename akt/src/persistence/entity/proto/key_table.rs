@@ -5,15 +5,15 @@ use std::mem::take;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use xxhash_rust::xxh3::xxh3_64;
 
 use super::changes::Changes;
+use super::key_hashes::KeyHashes;
 use super::keys::Key;
 use super::numbers::Sequence;
 use crate::actor::StoreError;
 use crate::actor::step::StepNumber;
 use crate::actor::step::methods::{Handler, MethodTable};
-use crate::base::limits::{IDEMPOTENCY_HASHES, RETRY_KEYS_PER_TASK};
+use crate::base::limits::RETRY_KEYS_PER_TASK;
 use crate::persistence::records::format::{ATTEMPT_METHOD, TRANSACTION_METHOD};
 use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::records::record_kind::RecordKind;
@@ -24,7 +24,8 @@ pub(crate) struct Keys {
     /// By record name. A key stays here while the store may not have its latest record, so the
     /// store's answer for any other key is current.
     known: HashMap<Bytes, Known>,
-    rest: Rest,
+    /// What is known about the keys that are not in memory.
+    hashes: KeyHashes,
     /// The key of the call that is about to be handled. It must stay known until then.
     pinned: Option<Bytes>,
     pinned_alias: Option<Box<Key>>,
@@ -50,9 +51,10 @@ pub(crate) enum IdleKeys {
 impl From<Keys> for IdleKeys {
     fn from(keys: Keys) -> Self {
         // Every use of a key registers its handler first.
-        match &keys.rest {
-            Rest::Nothing if keys.handlers.is_empty() && keys.known.is_empty() => Self::Unread,
-            Rest::Hashes(hashes) if keys.handlers.is_empty() && hashes.is_empty() => Self::None,
+        let is_unused = keys.handlers.is_empty();
+        match &keys.hashes {
+            KeyHashes::Unread { .. } if is_unused && keys.known.is_empty() => Self::Unread,
+            hashes if is_unused && hashes.has_no_keys() => Self::None,
             _ => Self::Some(Box::new(keys)),
         }
     }
@@ -66,17 +68,6 @@ impl From<IdleKeys> for Keys {
             IdleKeys::Some(keys) => *keys,
         }
     }
-}
-
-/// What is known about the keys that are not in memory.
-#[derive(Default)]
-#[cfg_attr(test, derive(Hash))]
-enum Rest {
-    #[default]
-    Nothing,
-    /// This activation wrote all of them, and these are their hashes. That spares a new entity the
-    /// lookups.
-    Hashes(Vec<u64>),
 }
 
 #[cfg_attr(test, derive(Hash))]
@@ -112,7 +103,7 @@ impl Keys {
     pub(crate) fn after(sequence: Sequence) -> Self {
         let mut keys = Self::default();
         if sequence == Sequence::UNWRITTEN {
-            keys.rest = Rest::Hashes(Vec::new());
+            keys.hashes = KeyHashes::of_new_entity();
         }
         keys
     }
@@ -156,10 +147,7 @@ impl Keys {
     /// Returns `None` if only the store knows.
     pub(super) fn get(&self, key: &Key) -> Option<&Known> {
         self.known.get(&key.name).or_else(|| {
-            let is_absent = match &self.rest {
-                Rest::Nothing => false,
-                Rest::Hashes(hashes) => !hashes.contains(&xxh3_64(&key.name)),
-            };
+            let is_absent = self.hashes.excludes(&key.handler, &key.text);
             is_absent.then_some(&Known::Absent)
         })
     }
@@ -174,6 +162,8 @@ impl Keys {
     /// Returns `true` if `key` is known, and keeps it so until the next call. Otherwise, begins a
     /// lookup with it.
     pub(super) fn pin(&mut self, key: Key) -> bool {
+        // The hashes must not be dropped between this and the admission of the call.
+        self.hashes.limit();
         self.pinned = Some(key.name.clone());
         self.pinned_alias.clone_from(&key.alias);
         if key.spellings().all(|key| self.get(key).is_some()) {
@@ -210,6 +200,17 @@ impl Keys {
         self.is_looking_up = false;
     }
 
+    /// Counts a lookup of a new key. If a page of the stored keys must now be read, returns the name that precedes it.
+    pub(super) fn count_lookup(&mut self) -> Option<Bytes> {
+        let known = self.known.iter();
+        let handled = known.filter(|(_, known)| matches!(known, Known::Handled(_)));
+        self.hashes.count_lookup(handled.map(|(name, _)| name))
+    }
+
+    pub(super) fn end_page(&mut self, page: Option<&[Bytes]>) {
+        self.hashes.end_read(page);
+    }
+
     pub(crate) fn is_looking_up(&self) -> bool {
         self.is_looking_up
     }
@@ -237,13 +238,7 @@ impl Keys {
         if let Some(Known::Handled(earlier)) = earlier {
             self.replaced = Some(Box::new((key.name.clone(), earlier)));
         }
-        match &mut self.rest {
-            Rest::Nothing => {}
-            Rest::Hashes(hashes) if hashes.len() < IDEMPOTENCY_HASHES => {
-                hashes.push(xxh3_64(&key.name));
-            }
-            Rest::Hashes(_) => self.rest = Rest::Nothing,
-        }
+        self.hashes.insert(&key.handler, &key.text);
     }
 
     /// Returns the names of the handled keys that are in memory.
@@ -306,7 +301,7 @@ impl std::hash::Hash for Keys {
         // There is no `..`, so that a new field cannot be forgotten.
         let Self {
             known,
-            rest,
+            hashes,
             pinned,
             pinned_alias,
             replaced,
@@ -316,7 +311,7 @@ impl std::hash::Hash for Keys {
             retry_keys,
         } = self;
         let known: std::collections::BTreeMap<_, _> = known.iter().collect();
-        (known, rest, pinned, pinned_alias, replaced, wanted).hash(hasher);
+        (known, hashes, pinned, pinned_alias, replaced, wanted).hash(hasher);
         (is_looking_up, handlers.len(), retry_keys).hash(hasher);
     }
 }

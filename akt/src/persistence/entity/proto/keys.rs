@@ -1,7 +1,8 @@
 //! Idempotency keys. A key is committed with the step that handled its call.
 //!
-//! An activation does not load its keys. It looks up those of the calls in its mailbox,
-//! and otherwise holds only the ones that the store does not have yet.
+//! An activation does not load its keys. It looks up those of the calls in its mailbox, unless its
+//! [hashes](super::key_hashes) show that they are new. It otherwise holds only the keys that the store
+//! does not have yet.
 
 use std::sync::Arc;
 
@@ -235,6 +236,22 @@ impl Core {
     pub(crate) fn end_lookup(&mut self, keys: Vec<Key>, found: Vec<Known>) {
         self.keys.end_lookup(keys, found);
         self.effects.wake_actor = true;
+    }
+
+    /// Counts the result of a lookup. If this returns a name, the driver must read the page of keys that
+    /// follows it, and call [`end_key_page`](Self::end_key_page). The actor does not wait for that.
+    pub(crate) fn count_lookup(&mut self, keys: &[Key], found: &[Known]) -> Option<Bytes> {
+        // Hashes spare neither a repeat nor a transaction its lookup.
+        let has_new_key = found.iter().any(|known| matches!(known, Known::Absent));
+        if !has_new_key || keys.iter().any(Key::is_of_transaction) {
+            return None;
+        }
+        self.keys.count_lookup()
+    }
+
+    /// Takes the record names in a page of the stored keys, or `None` if they could not be read.
+    pub(crate) fn end_key_page(&mut self, page: Option<&[Bytes]>) {
+        self.keys.end_page(page);
     }
 
     /// Returns the earlier call with this key. A key counts for as long as it is stored.

@@ -35,14 +35,15 @@
 //! of their steps, each with [`Core::resolve_part`].
 //!
 //! The other inputs can come at any time. They include a deferred reply ([`Core::hold`],
-//! [`Core::store_reply`]), a wakeup ([`Core::start_read`]) and a dropped placeholder
-//! ([`Core::release_due`]). Every input must be followed by [`Core::take_effects`], which the entity's
-//! lock does when it is released.
+//! [`Core::store_reply`]), a wakeup ([`Core::start_read`]), a page of keys ([`Core::end_key_page`])
+//! and a dropped placeholder ([`Core::release_due`]). Every input must be followed by
+//! [`Core::take_effects`], which the entity's lock does when it is released.
 
 mod chain;
 mod changes;
 mod idle;
 mod inbox;
+mod key_hashes;
 mod key_table;
 mod keys;
 mod numbers;

@@ -68,6 +68,7 @@ pub(in crate::persistence) trait Input: Clone + Send + 'static {
 impl Input for super::epochs::Raise {}
 impl Input for EntityId {}
 impl Input for DueBy {}
+impl Input for RecordId {}
 
 impl Input for Vec<RecordId> {
     fn involves(&self, entities: &HashSet<EntityId>) -> bool {

@@ -11,6 +11,7 @@ pub(super) async fn check(store: &dyn Store, other: &dyn IndexedStore) -> Checke
     loading(store, other).await?;
     load_races(store, other).await?;
     single_records(store, other).await?;
+    names(store, other).await?;
     order(store, other).await
 }
 
@@ -103,6 +104,20 @@ async fn single_records(store: &dyn Store, other: &dyn IndexedStore) -> Checked 
     other.remove(vec![b, changed, missing]).await?;
     assert_eq!(other.scan(&id, b"", b"z", 9).await?, [a, c, d]);
     commit(store, write).await
+}
+
+async fn names(store: &dyn Store, other: &dyn IndexedStore) -> Checked {
+    let [long, short, unknown] = ["c", "a", "b"].map(|key| EntityId::new("names", key));
+    let records = ["e", "d", "c", "b", "a"].map(|name| record(&long, name, None));
+    put(store, &long, records.into()).await?;
+    let records = ["a", "e", "f"].map(|name| record(&short, name, None));
+    put(store, &short, records.into()).await?;
+
+    let after = [(&long, "a"), (&unknown, ""), (&short, "")];
+    let after = after.map(|(entity, name)| record(entity, name, None).id());
+    let pages = other.scan_names(after.into(), "e".into(), 2).await?;
+    assert_eq!(pages, [vec!["b", "c"], vec![], vec!["a"]]);
+    Ok(())
 }
 
 async fn order(store: &dyn Store, other: &dyn IndexedStore) -> Checked {
