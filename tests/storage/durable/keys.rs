@@ -93,6 +93,22 @@ async fn errors_references_and_late_replies_are_stored() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn key_is_stored_with_its_arguments_before_a_deferred_reply() {
+    let (store, _node, a) = start().await;
+    let _waiting = a.push_and_wait(1).idempotency_key("k").into_future();
+    assert_eq!(a.items().await.unwrap(), [1]);
+
+    let a = list(&node_at(store, 0).await, "a");
+    let other = a.push_and_wait(2).idempotency_key("k").await;
+    assert_eq!(kind(other), KeyReused);
+    let repeat = a.push_and_wait(1).idempotency_key("k").await;
+    assert!(
+        matches!(repeat, Err(AskError::ReplyNotSent(_))),
+        "{repeat:?}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn stashed_duplicates_run_once() {
     let (_, _node, a) = start().await;
     run(&a, |_, ctx| ctx.become_(ListState::Closed))

@@ -3,6 +3,8 @@
 //! The record is a pair of a number, which only akt 0.1 has used, and the reply. The rest is in notes on the
 //! reply, which callers skip, and which the keys that akt 0.1.1 stored lack.
 
+use std::sync::LazyLock;
+
 use bytes::Bytes;
 
 use super::digest::Digest;
@@ -76,6 +78,12 @@ impl KeyRecord {
 
     pub(in crate::persistence) fn is_attempt_note(name: &[u8]) -> bool {
         Self::parse_name(name).is_some_and(|(method, _)| method == ATTEMPT_METHOD)
+    }
+
+    /// Returns the data that a key has in its step until the handler replies or returns. It is a valid record.
+    pub(in crate::persistence) fn placeholder() -> Bytes {
+        static DATA: LazyLock<Bytes> = LazyLock::new(|| KeyRecord::default().encode());
+        Bytes::from_static(&DATA)
     }
 
     /// Each keyed call runs this, so it writes all levels into one buffer.

@@ -118,6 +118,18 @@ impl Changes {
         self.records.insert(record.name.clone(), Some(record));
     }
 
+    /// Gives `data` to the keys that still have a [placeholder](KeyRecord::placeholder).
+    pub(super) fn complete_keys(&mut self, data: &Bytes) {
+        let placeholder = KeyRecord::placeholder();
+        let contents = &mut **self;
+        for record in contents.records.values_mut().flatten() {
+            if RecordKind::Key.matches(&record.name) && record.data == placeholder {
+                record.data = data.clone();
+                contents.bytes += data.len();
+            }
+        }
+    }
+
     pub(crate) fn put_unsettled(&mut self, reminder: Record, keeps_tick: KeepsTick) {
         let name = reminder.name.clone();
         self.put(reminder);

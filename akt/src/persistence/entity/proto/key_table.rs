@@ -31,6 +31,8 @@ pub(crate) struct Keys {
     pinned_alias: Option<Box<Key>>,
     /// The note of an attempt that the running step has replaced, with its name. The store may not have it yet.
     replaced: Option<Box<(Bytes, Handled)>>,
+    /// The name of the running step's key, while the step has only a placeholder for its record.
+    unencoded: Option<Bytes>,
     /// The keys for the next lookup.
     wanted: Vec<Key>,
     is_looking_up: bool,
@@ -241,6 +243,23 @@ impl Keys {
         self.hashes.insert(&key.handler, &key.text);
     }
 
+    pub(super) fn note_unencoded(&mut self, key: &Key) {
+        self.unencoded = Some(key.name.clone());
+    }
+
+    pub(super) fn note_encoded(&mut self, key: &Key) {
+        self.unencoded.take_if(|name| *name == key.name);
+    }
+
+    /// Returns the record that the running step has yet to encode.
+    pub(super) fn take_unencoded(&mut self) -> Option<&KeyRecord> {
+        let name = self.unencoded.take()?;
+        match self.known.get(&name)? {
+            Known::Handled(call) => Some(&call.record),
+            _ => None,
+        }
+    }
+
     /// Returns the names of the handled keys that are in memory.
     #[cfg(feature = "saga")]
     pub(super) fn names(&self) -> Vec<Bytes> {
@@ -305,6 +324,7 @@ impl std::hash::Hash for Keys {
             pinned,
             pinned_alias,
             replaced,
+            unencoded,
             wanted,
             is_looking_up,
             handlers,
@@ -312,6 +332,6 @@ impl std::hash::Hash for Keys {
         } = self;
         let known: std::collections::BTreeMap<_, _> = known.iter().collect();
         (known, hashes, pinned, pinned_alias, replaced, wanted).hash(hasher);
-        (is_looking_up, handlers.len(), retry_keys).hash(hasher);
+        (unencoded, is_looking_up, handlers.len(), retry_keys).hash(hasher);
     }
 }

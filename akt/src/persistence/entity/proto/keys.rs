@@ -135,8 +135,7 @@ impl Key {
         std::iter::once(self.name.clone()).chain(aliases)
     }
 
-    fn records(&self, entity: &EntityId, record: &KeyRecord) -> impl Iterator<Item = Record> {
-        let data = record.encode();
+    fn records(&self, entity: &EntityId, data: Bytes) -> impl Iterator<Item = Record> {
         self.names().map(move |name| Record {
             entity: entity.clone(),
             name,
@@ -318,10 +317,18 @@ impl Core {
             owner: Some(owner),
             ..record
         };
-        for record in key.records(cx.id, &record) {
+        let awaits_reply = record.reply.is_none() && record.history.is_none();
+        // Most handlers reply in their step, which replaces the record. A transaction's step is already closed.
+        let data = if awaits_reply && !key.is_of_transaction() {
+            self.keys.note_unencoded(&key);
+            KeyRecord::placeholder()
+        } else {
+            record.encode()
+        };
+        for record in key.records(cx.id, data) {
             self.step.changes.put(record);
         }
-        let awaits_reply = record.reply.is_none() && record.history.is_none();
+
         let call = Handled {
             running: awaits_reply.then_some(self.steps.current()),
             record,
@@ -361,8 +368,9 @@ impl Core {
         } else {
             call.record.had_large_reply = true;
         }
-        let records: Vec<_> = key.records(id, &call.record).collect();
-        for record in records {
+        let data = call.record.encode();
+        self.keys.note_encoded(key);
+        for record in key.records(id, data) {
             self.put_with_reply(step, record);
         }
     }

@@ -22,6 +22,7 @@ use crate::persistence::DurableOptions;
 use crate::persistence::entity::fields::indexes::IndexedValues;
 use crate::persistence::entity::fields::undo::Undo;
 use crate::persistence::records::format::rejected;
+use crate::persistence::records::key_record::KeyRecord;
 use crate::persistence::store::{Record, unavailable};
 
 #[derive(Default)]
@@ -424,6 +425,7 @@ impl Core {
         access: Access,
         options: &DurableOptions,
     ) -> Result<Option<Draft>, StoreError> {
+        self.encode_unanswered_key();
         let is_transaction = self.step.transaction().is_some();
         // A late or repeated transaction is a step too, but runs no handler.
         let interrupts_chain = !self.chain.is_idle()
@@ -452,6 +454,17 @@ impl Core {
                 draft.needs_undo &= is_transaction || options.has_unique_index();
                 Ok(Some(draft))
             }
+        }
+    }
+
+    /// Follows the handler, and encodes the record of its key if it has given no reply.
+    fn encode_unanswered_key(&mut self) {
+        let Some(data) = self.keys.take_unencoded().map(KeyRecord::encode) else {
+            return;
+        };
+        self.step.changes.complete_keys(&data);
+        if let Some(changes) = &mut self.step.call_changes {
+            changes.complete_keys(&data);
         }
     }
 
