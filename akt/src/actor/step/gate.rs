@@ -214,7 +214,4 @@ pub(crate) enum Fact {
     LeftQueue,
     /// The last queued call was refused, so any turn that the actor got for it is unused.
     RefusedLastCall,
-    /// A view's read has emitted an event or deleted the state, which fails its step.
-    #[cfg(feature = "cluster")]
-    ChangingView,
 }

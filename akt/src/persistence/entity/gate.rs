@@ -254,16 +254,6 @@ impl OutputGate for Entity {
             Fact::LeftQueue => self.core().waits().turn.abandon(),
             Fact::RefusedLastCall => self.core().waits().turn.end(),
             Fact::UnstoredStash(method) => refuse_stash(self, method),
-            #[cfg(feature = "cluster")]
-            Fact::ChangingView => {
-                if self.system.is_first_warning("changing view", &self.id.kind) {
-                    tracing::warn!(
-                        entity = ?self.path(),
-                        "a watched handler emits an event or deletes the state, so each read of its view \
-                         causes another; watch a handler that only reads"
-                    );
-                }
-            }
         }
     }
 

@@ -14,7 +14,7 @@ use crate::actor::cell::backlog::Origin;
 use crate::actor::cell::turn::Turn;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::remoting::transport::InboundCall;
-use crate::actor::step::{Access, Fact, Gate};
+use crate::actor::step::{Access, Gate};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
 
@@ -166,7 +166,6 @@ impl Turn<'_> {
         // A read that was deferred or refused leaves the flag set for a hook or callback.
         let is_view_read = std::mem::take(&mut subscribed.is_view_read);
         if has_changed && is_view_read && access == Access::Read {
-            gate.note(Fact::ChangingView);
             let detail = "a watched handler cannot emit an event or delete the state; watch a handler that only reads";
             return Err(StoreError::new(StoreErrorKind::Rejected, detail));
         }
