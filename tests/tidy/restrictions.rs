@@ -5,7 +5,11 @@ use crate::workspace::{File, Violation, Workspace};
 
 /// Files that may contain `unsafe`, with the reason. A trailing `/` covers a whole directory. Tests
 /// next to a listed file are also allowed.
-const UNSAFE: [(&str, &str); 20] = [
+const UNSAFE: [(&str, &str); 21] = [
+    (
+        "akt/src/dispatch/prefetch.rs",
+        "the instruction that loads a cache line",
+    ),
     (
         "akt/src/queue/block.rs",
         "message slots that are written once and read once",

@@ -29,6 +29,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     let marker = head(quote!(Durable));
     let fields = named::stored_fields(&durable.state);
     let undo = named::undo_functions(&durable.state);
+    let plain = named::plain_function(&durable.state);
     let undo_schema = super::collections::undo_annotations(&durable.state);
     let options = options(durable);
     let is_grain = matches!(model.kind, Kind::Grain { .. });
@@ -56,7 +57,7 @@ pub(crate) fn impls(model: &Actor) -> Option<TokenStream> {
     }).unzip();
     Some(quote! {
         #akt::with_persistence! {
-            #stored { #fields #undo #replay #index_value }
+            #stored { #fields #undo #plain #replay #index_value }
 
             #marker {
                 const OPTIONS: #akt::DurableOptions = {

@@ -13,6 +13,8 @@ pub use rkyv;
 
 pub use crate::actor::step::may_change_cache;
 #[cfg(feature = "persistence")]
+pub use crate::actor::step::plain_fields::PlainFields;
+#[cfg(feature = "persistence")]
 pub use crate::actor::step::saved_fields::{FieldClones, SavedFields};
 pub use crate::actor::{
     Accepts, Actor, ActorRef, ActorSpec, AddHandlerAttributeToTheMethod, Answering, BehaviorState,

@@ -22,6 +22,7 @@ mod inline;
 #[cfg(any(feature = "remote", feature = "persistence"))]
 mod linger;
 mod pool;
+mod prefetch;
 mod run_queue;
 mod runnable;
 pub(crate) mod task;
@@ -37,6 +38,7 @@ pub(crate) use inline::{InlineTicket, NextActor, TicketWatch, help, release_tick
 #[cfg(any(feature = "remote", feature = "persistence"))]
 pub(crate) use linger::{Linger, LingerLimit};
 pub(crate) use pool::{Dispatcher, Handle, Owner};
+pub(crate) use prefetch::Prefetch;
 pub(crate) use runnable::{After, Fairness, Home, Pace, Pinned, RunVTable, Runnable, TaskHead};
 pub(crate) use timer::{Fire, TimerId, TimerService};
 pub(crate) use wait_queue::in_line;

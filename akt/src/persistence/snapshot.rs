@@ -15,6 +15,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 use crate::actor::meter::Measure;
+use crate::actor::step::plain_fields::PlainFields;
 use crate::actor::{AnyRef, StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::DURABLE_STATE_BYTES;
 use crate::base::panic::{catch, discard};
@@ -46,6 +47,8 @@ pub(super) struct Carried {
     origin: Origin,
     /// Identifies the state that the store has once the pending writes are committed.
     stored: StateDigest,
+    /// The digest of that state's [plain copy](StateDigest::of_plain), if it has one.
+    stored_plain: StateDigest,
 }
 
 /// A hash of an encoded state. The default matches none.
@@ -58,6 +61,14 @@ impl StateDigest {
         parts.map_or_else(Self::default, |(version, payload)| {
             Self::of_payload(*version, payload)
         })
+    }
+
+    /// Returns `None` unless the state is small and simple enough to be compared without its encoding.
+    #[inline]
+    pub(super) fn of_plain(state: &dyn StoredState) -> Option<Self> {
+        let mut copy = PlainFields::new();
+        let is_plain = state.copy_plain_fields(&mut copy);
+        is_plain.then(|| Self::of_payload(0, copy.as_slice()))
     }
 
     pub(super) fn of_payload(version: u8, payload: &[u8]) -> Self {
@@ -98,6 +109,17 @@ impl Carried {
 
     pub(super) fn set_stored(&mut self, state: StateDigest) {
         self.stored = state;
+        self.stored_plain = StateDigest::default();
+    }
+
+    /// Like [`is_stored`](Self::is_stored), for the digest of a plain copy.
+    pub(super) fn is_stored_plain(&self, plain: StateDigest) -> bool {
+        self.stored_plain == plain && self.is_stored(self.stored) && !self.has_unknown()
+    }
+
+    /// `plain` must be of the state that is [stored](Self::is_stored).
+    pub(super) fn set_stored_plain(&mut self, plain: StateDigest) {
+        self.stored_plain = plain;
     }
 
     pub(super) fn add_unsent_index(&mut self, name: &'static str) {

@@ -477,6 +477,102 @@ async fn only_a_change_is_written() {
     assert_eq!(writes(device.note(1).into_future()).await, 1);
 }
 
+type Plain = (i64, f64, bool, String, Option<u8>, Vec<String>);
+
+/// Its fields have the types that are compared without their encoding.
+#[grain(key = u64, name = "memory.Gauge", durable)]
+#[derive(Default)]
+struct Gauge {
+    number: i64,
+    ratio: f64,
+    flag: bool,
+    text: String,
+    optional: Option<u8>,
+    list: Vec<String>,
+}
+
+#[handlers]
+impl Gauge {
+    #[handler]
+    pub fn set(&mut self, values: Plain, fails: bool) -> Result<(), ()> {
+        (self.number, self.ratio, self.flag) = (values.0, values.1, values.2);
+        (self.text, self.optional, self.list) = (values.3, values.4, values.5);
+        if fails { Err(()) } else { Ok(()) }
+    }
+
+    /// Unlike a handler that can fail, it runs without the entity's state machine.
+    #[handler]
+    pub fn put(&mut self, values: Plain) {
+        self.set(values, false).unwrap();
+    }
+
+    #[handler]
+    pub fn close(&self, ctx: &mut Ctx<Self>) {
+        ctx.delete_state();
+    }
+
+    #[handler]
+    pub fn get(&self) -> Plain {
+        let (text, list) = (self.text.clone(), self.list.clone());
+        (
+            self.number,
+            self.ratio,
+            self.flag,
+            text,
+            self.optional,
+            list,
+        )
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_change_of_a_plain_field_is_written_whatever_has_preceded_it() {
+    let changes: [fn(&mut Plain); 9] = [
+        |values| values.0 = 1 << 40,
+        |values| values.1 = -0.0,
+        |values| values.2 = true,
+        |values| values.3.push('\0'),
+        |values| values.3 = "long".repeat(100),
+        |values| values.4 = Some(0),
+        |values| values.5.push(String::new()),
+        |values| values.5[0] = std::mem::take(&mut values.3),
+        |values| values.5 = vec![String::new(); 257],
+    ];
+    let store = MemoryStore::new();
+    let node = overlapping(store.clone()).grain::<Gauge>();
+    let node = node.start().await.unwrap();
+    let gauge = node.grain::<Gauge>(1);
+    let writes = async |values: &Plain| {
+        let before = store.commits();
+        gauge.put(values.clone()).await.unwrap();
+        settle().await;
+        store.commits() - before
+    };
+
+    let first: Plain = (0, 0.0, false, "a".into(), None, vec![String::new()]);
+    writes(&first).await;
+    for (index, change) in changes.iter().enumerate() {
+        let mut changed = first.clone();
+        change(&mut changed);
+        for values in [&changed, &first] {
+            assert_eq!(writes(values).await, 1, "change {index}");
+            assert_eq!(writes(values).await, 0, "change {index}");
+            gauge.stop();
+            settle().await;
+            let loaded = gauge.get().await.unwrap();
+            assert_eq!(format!("{loaded:?}"), format!("{values:?}"));
+            assert_eq!(writes(values).await, 0, "change {index}");
+        }
+
+        // Neither a discarded change nor a deleted state counts as stored.
+        assert!(gauge.set(changed.clone(), true).await.is_err());
+        assert_eq!(writes(&changed).await, 1, "change {index}");
+        gauge.close().await.unwrap();
+        assert_eq!(writes(&changed).await, 1, "change {index}");
+        assert_eq!(writes(&first).await, 1, "change {index}");
+    }
+}
+
 /// A map whose order matters.
 #[derive(Default)]
 struct InOrder(Vec<(u64, u64)>);

@@ -414,6 +414,25 @@ pub(crate) fn undo_functions(model: &Message) -> TokenStream {
     }
 }
 
+/// Generates `StoredState::copy_plain_fields`.
+pub(crate) fn plain_function(model: &Message) -> TokenStream {
+    let akt = &model.akt;
+    let import = collections::import(model);
+    let fields = model.fields().into_iter().map(|field| {
+        let conditions = &field.conditions;
+        let member = &field.member;
+        let probe = collections::probe(model, field);
+        quote!(#conditions if !#probe::copy_plain(&self.#member, __copy) { return false; })
+    });
+    quote! {
+        fn copy_plain_fields(&self, __copy: &mut #akt::PlainFields) -> bool {
+            #import
+            #(#fields)*
+            true
+        }
+    }
+}
+
 /// Generates the statements that add a durable actor's state to a `StoredSchema`.
 pub(crate) fn stored_schema(model: &Message) -> TokenStream {
     let version = Literal::u32_unsuffixed(model.version());

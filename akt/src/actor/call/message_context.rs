@@ -124,7 +124,7 @@ impl MessageContext {
     /// has set another.
     #[must_use]
     pub fn current() -> Option<Self> {
-        if !is_set() {
+        if FLAGS.get() & (HAS_CONTEXT | IN_SPAN) == 0 {
             return None;
         }
         let current = CONTEXT.try_with(|current| current.borrow().clone());
@@ -549,6 +549,13 @@ impl Scope {
         Self::enter(context)
     }
 
+    /// Hides the thread's context and span, if it has either.
+    #[cfg(feature = "persistence")]
+    #[inline]
+    pub(crate) fn leave() -> Option<Self> {
+        (FLAGS.get() & (HAS_CONTEXT | IN_SPAN) != 0).then(|| Self::enter(None))
+    }
+
     pub(crate) fn enter(context: Option<MessageContext>) -> Self {
         let is_set = context.is_some();
         // A context without a trace joins that of the enclosing span.
@@ -592,6 +599,7 @@ pub(crate) fn is_gated() -> bool {
     cfg!(feature = "persistence") && FLAGS.get() & IS_GATED != 0
 }
 
+#[inline]
 pub(crate) fn set_gated(is_gated: bool) {
     set_flag(IS_GATED, is_gated);
 }
@@ -627,8 +635,9 @@ pub(super) fn set_in_span(is_in_span: bool) {
     set_flag(IN_SPAN, is_in_span);
 }
 
+#[inline]
 fn set_flag(flag: u8, value: bool) {
-    FLAGS.set(FLAGS.get() & !flag | if value { flag } else { 0 });
+    FLAGS.with(|flags| flags.set(flags.get() & !flag | if value { flag } else { 0 }));
 }
 
 /// Attaches the current context, if any, to the message.

@@ -1,6 +1,5 @@
 //! Rarely used cell fields, allocated on first use and accessed only by the owning turn.
 
-use std::cell::Cell;
 use std::time::Duration;
 
 use super::{Idle, Observer, Work};
@@ -53,7 +52,6 @@ pub(super) struct OwnedExtras {
     pub(super) idle: Option<Box<Idle>>,
     /// Per-message instrumentation.
     pub(super) observer: Option<Box<Observer>>,
-    pub(super) session: Option<Box<super::hosted::steps::Session>>,
 }
 
 /// A scheduled wakeup.
@@ -62,36 +60,13 @@ pub(super) struct Due {
     pub(super) timer_id: TimerId,
 }
 
-thread_local! {
-    /// An idle durable grain has no extras, but needs them for each message.
-    static SPARE: Cell<Option<Box<OwnedExtras>>> = const { Cell::new(None) };
-}
-
 impl OwnedExtras {
-    /// Returns default extras, from the last call of [`recycle`](Self::recycle) if possible.
-    pub(super) fn recycled() -> Box<Self> {
-        let spare = SPARE.try_with(Cell::take);
-        spare.ok().flatten().unwrap_or_default()
-    }
-
-    /// Keeps [vacant](Self::is_vacant) extras for this thread's next grain.
-    pub(super) fn recycle(mut self: Box<Self>) {
-        debug_assert!(self.is_vacant(), "nothing may pass to another actor");
-        // These are the fields that `is_vacant` ignores.
-        self.budget = Budget::default();
-        self.start_retries = 0;
-        self.pause = Duration::ZERO;
-        self.is_attached = false;
-        let _ = SPARE.try_with(|spare| spare.set(Some(self)));
-    }
-
     /// Returns `true` if a started actor does not need these extras.
     pub(super) fn is_vacant(&self) -> bool {
         let Self {
             factory,
             options,
             // Without a factory there are no restarts to be counted, and the first start is over.
-            // `recycle` must reset each field that is ignored here.
             budget: _,
             start_retries: _,
             pause: _,
@@ -111,13 +86,9 @@ impl OwnedExtras {
             work,
             idle,
             observer,
-            session,
         } = self;
         #[cfg(feature = "cluster")]
         if departure.is_some() {
-            return false;
-        }
-        if session.is_some() {
             return false;
         }
         factory.is_none()

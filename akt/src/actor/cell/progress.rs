@@ -38,8 +38,7 @@ impl AnyRef {
 
     /// Returns `true` if an idle durable grain has yet to commit, or to send what its handlers sent.
     fn has_unflushed_steps(&self) -> bool {
-        let parked = self.base().parked_gate();
-        let gate = parked.and_then(|parked| parked.lock().clone());
+        let gate = self.base().grain_gate();
         gate.is_some_and(|gate| !gate.poll(crate::actor::step::Until::Flushed))
     }
 }

@@ -25,6 +25,7 @@ use crate::actor::step::Gate;
 use crate::base::panic::Contained;
 use crate::base::sync::{LazyBox, Mutex};
 use crate::base::time::Stamp;
+use crate::dispatch::Prefetch;
 use crate::supervision::{Failure, Strategy};
 
 /// A lazily initialized pointer to [`SharedExtras`].
@@ -107,8 +108,8 @@ struct Colder {
     owner: std::sync::OnceLock<Arc<dyn Owner>>,
     #[cfg(feature = "cluster")]
     grant: std::sync::OnceLock<Arc<crate::actor::grant::Grant>>,
-    /// The gate of a durable grain while its mailbox is empty. Only the owning turn changes it.
-    parked_gate: Mutex<Option<Arc<dyn Gate>>>,
+    /// The gate of a durable grain, for other threads. Only the owning turn changes it.
+    gate: Mutex<Option<Weak<dyn Gate>>>,
 }
 
 /// The fields that no running grain has.
@@ -292,8 +293,31 @@ impl Base {
         self.shared_extras.get()?.family.get()
     }
 
-    pub(super) fn parked_gate(&self) -> Option<&Mutex<Option<Arc<dyn Gate>>>> {
-        Some(&self.colder_if_any()?.parked_gate)
+    /// Returns the gate of a durable grain, unless that has ended.
+    pub(super) fn grain_gate(&self) -> Option<Arc<dyn Gate>> {
+        self.colder_if_any()?.gate.lock().as_ref()?.upgrade()
+    }
+
+    pub(super) fn set_grain_gate(&self, gate: &Arc<dyn Gate>) {
+        *self.colder().gate.lock() = Some(Arc::downgrade(gate));
+    }
+
+    /// Returns the allocations behind the extras that a grain reads for each message.
+    pub(super) fn scattered_parts(&self) -> [Prefetch; 3] {
+        let owner = self.owner();
+        let parts = [
+            self.colder_if_any().map(Prefetch::of),
+            owner.map(|owner| Prefetch::of(&**owner)),
+            owner.map(|owner| Prefetch::of(owner.identity())),
+        ];
+        parts.map(Option::unwrap_or_default)
+    }
+
+    #[inline]
+    pub(super) fn prefetch_extras(&self) {
+        if let Some(extras) = self.shared_extras.get() {
+            Prefetch::of(extras).start();
+        }
     }
 
     fn colder(&self) -> &Colder {

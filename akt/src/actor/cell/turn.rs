@@ -124,6 +124,7 @@ impl<'t> Turn<'t> {
     /// Handles the system messages that have arrived since the last turn.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(super) fn begin<A: Actor>(&mut self) -> Fence {
+        self.before_turn::<A>();
         let fence = Fence::enter(self.base());
         self.poll_system_queue();
         // A local actor can have its parent's grant.

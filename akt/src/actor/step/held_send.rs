@@ -41,29 +41,56 @@ fn take_stuck(path: &dyn Fn() -> ActorPath) -> bool {
 /// What a message takes from the thread on which its handler has sent it.
 struct Circumstances {
     sender: Option<Sender>,
+    /// `None` for the [service](Origin::Service)'s message without a context or a grant.
+    details: Option<Box<Details>>,
+}
+
+struct Details {
     origin: Origin,
     context: Option<MessageContext>,
     #[cfg(feature = "cluster")]
     grant: Option<Arc<Grant>>,
 }
 
-impl Circumstances {
-    fn current() -> Self {
-        Self {
-            sender: current::sender(),
+impl Details {
+    fn current() -> Option<Box<Self>> {
+        let details = Self {
             origin: Origin::current(),
             context: MessageContext::current(),
             #[cfg(feature = "cluster")]
             grant: grant::current(),
+        };
+        // There is no `..`, so that a new field cannot be forgotten.
+        match details {
+            Self {
+                origin: Origin::Service,
+                context: None,
+                #[cfg(feature = "cluster")]
+                    grant: None,
+            } => None,
+            details => Some(Box::new(details)),
+        }
+    }
+}
+
+impl Circumstances {
+    fn current() -> Self {
+        Self {
+            sender: current::sender(),
+            details: Details::current(),
         }
     }
 
     fn enter<R>(&self, send: impl FnOnce() -> R) -> R {
-        #[cfg(feature = "cluster")]
-        let _grant = self.grant.clone().map(Inherited::enter);
         let _acting = self.sender.as_ref().and_then(Sender::act_unless_running);
-        let _origin = self.origin.clone().enter();
-        match self.context.clone() {
+        let Some(details) = &self.details else {
+            let _origin = Origin::Service.enter();
+            return send();
+        };
+        #[cfg(feature = "cluster")]
+        let _grant = details.grant.clone().map(Inherited::enter);
+        let _origin = details.origin.clone().enter();
+        match details.context.clone() {
             Some(context) => context.run(send),
             None => send(),
         }
@@ -77,12 +104,12 @@ pub(crate) struct HeldSend {
 }
 
 impl HeldSend {
-    pub(super) fn new(send: DeferredSend, method: &'static str) -> Box<Self> {
-        Box::new(Self {
+    pub(super) fn new(send: DeferredSend, method: &'static str) -> Self {
+        Self {
             send,
             method,
             circumstances: Circumstances::current(),
-        })
+        }
     }
 
     /// Sends the message, or returns `None` if only [`send`](Self::send) can.
@@ -92,7 +119,7 @@ impl HeldSend {
     }
 
     /// The sender has been told that the message is accepted, so even a tell waits for capacity.
-    pub(crate) async fn send(mut self: Box<Self>) -> Result<(), DeadLetter> {
+    pub(crate) async fn send(mut self) -> Result<(), DeadLetter> {
         let was_stuck = take_stuck(&|| self.send.0.recipient());
         let circumstances = &self.circumstances;
         let mut sending = self.send.0.send();

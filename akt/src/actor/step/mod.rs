@@ -12,6 +12,8 @@ pub(crate) mod held_send;
 pub(crate) mod methods;
 pub(crate) mod output;
 #[cfg(feature = "persistence")]
+pub(crate) mod plain_fields;
+#[cfg(feature = "persistence")]
 pub(crate) mod saved_fields;
 pub(crate) mod ticket;
 pub(crate) mod undo_check;
@@ -54,6 +56,13 @@ pub trait StoredState: Send {
     #[cfg(feature = "persistence")]
     #[doc(hidden)]
     fn clone_fields(&self, clones: &mut saved_fields::FieldClones);
+
+    /// Returns `false` unless all stored fields have simple types, and fit.
+    #[cfg(feature = "persistence")]
+    #[doc(hidden)]
+    fn copy_plain_fields(&self, _copy: &mut plain_fields::PlainFields) -> bool {
+        false
+    }
 
     /// Sets the stored fields to what they were before a step.
     #[cfg(feature = "persistence")]

@@ -31,7 +31,7 @@ pub(crate) enum Output {
     /// Like `Run`, but it may get an error before its step has an outcome.
     Reply(Release),
     /// It is dropped if the step does not commit.
-    Send(Box<HeldSend>),
+    Send(HeldSend),
 }
 
 impl Ticket {

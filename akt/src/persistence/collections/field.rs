@@ -2,7 +2,7 @@
 //!
 //! It asks about every field, because a type's name does not show whether it is a collection.
 //! [`CollectionProbe`] has inherent items for collections, which take precedence over those of
-//! [`NotCollection`]. It finds the fields that an undo can clone in the same way.
+//! [`NotCollection`]. It finds the fields that an undo can clone, and those of simple types, in the same way.
 
 #![allow(
     missing_docs,
@@ -17,6 +17,7 @@ use std::marker::PhantomData;
 use super::raw::RawCollection;
 use super::values::decode_key;
 use crate::actor::StoredState;
+use crate::actor::step::plain_fields::{Plain, PlainFields};
 use crate::actor::step::saved_fields::FieldClone;
 use crate::actor::step::{ReadEvent, Reencode};
 use crate::persistence::OrderedKey;
@@ -154,6 +155,14 @@ impl<T: Clone + Send + 'static> CollectionProbe<T> {
     }
 }
 
+#[allow(private_bounds, reason = "only akt declares types as plain")]
+impl<T: Plain> CollectionProbe<T> {
+    #[inline]
+    pub fn copy_plain(field: &T, copy: &mut PlainFields) -> bool {
+        field.copy_to(copy)
+    }
+}
+
 /// The release of a skipped version may have filled the collection in its conversion. Only a field of
 /// the `from` type can pass those entries on, or show that there are none.
 fn require_entries_field(before: WireType, names: &str, version: u32) -> Result<(), NamedError> {
@@ -177,6 +186,10 @@ pub trait NotCollection<T> {
     }
 
     fn put_back(_field: &mut T, _clone: FieldClone) {}
+
+    fn copy_plain(_field: &T, _copy: &mut PlainFields) -> bool {
+        false
+    }
 
     fn list(_field: &T, _name: &'static str, _is_redacted: bool, _found: &mut dyn Any) {}
 

@@ -27,6 +27,10 @@ pub(crate) struct Env {
     /// A handler that changes nothing needs no write. Only a write tells an actor that is not a grain that it is
     /// superseded, and only a write postpones a grain's expiry.
     pub(super) may_skip_write: bool,
+    pub(super) has_indexes: bool,
+    pub(super) is_grain: bool,
+    /// The actor runs under a lease.
+    pub(super) is_strict: bool,
 }
 
 impl Env {
@@ -59,6 +63,12 @@ impl Env {
         Ok(Self {
             id: EntityId::new(journal.share_kind(actor.type_name()), key),
             may_skip_write: actor.base().owner().is_some_and(|owner| !owner.expires()),
+            has_indexes: options.indexes().next().is_some(),
+            is_grain: actor.base().owner().is_some(),
+            is_strict: cfg_select! {
+                feature = "cluster" => actor.base().grant().is_some(),
+                _ => false,
+            },
             actor,
             journal,
             system,
@@ -84,19 +94,12 @@ impl Env {
         None
     }
 
-    /// Returns `true` if the actor runs under a lease.
-    pub(super) fn is_strict(&self) -> bool {
-        cfg_select! {
-            feature = "cluster" => self.actor.base().grant().is_some(),
-            _ => false,
-        }
-    }
-
     /// Counts the occasions on which the store may have stopped matching the state.
+    #[inline]
     pub(super) fn contests(&self) -> u32 {
-        let contests = if self.is_strict() {
+        let contests = if self.is_strict {
             self.journal.sharing.contests()
-        } else if self.actor.base().owner().is_some() {
+        } else if self.is_grain {
             self.journal.sharing.general_contests()
         } else {
             0
@@ -112,7 +115,7 @@ impl Env {
     /// Must precede the raising of a grain's epoch, which is what makes another node's state stale.
     pub(super) async fn until_free_to_take(&self) -> Result<(), StoreError> {
         match self.actor.base().owner() {
-            Some(owner) if !self.is_strict() => {
+            Some(owner) if !self.is_strict => {
                 let sharing = &self.journal.sharing;
                 sharing.until_free_to_take(|| owner.must_delay_load()).await
             }
@@ -135,13 +138,12 @@ impl Env {
         }
     }
 
+    #[inline]
     pub(super) fn lost_lease(&self) -> Option<AskFault> {
         #[cfg(feature = "cluster")]
-        if self
-            .actor
-            .base()
-            .grant()
-            .is_some_and(|grant| !grant.lease.is_valid())
+        if self.is_strict
+            && let Some(grant) = self.actor.base().grant()
+            && !grant.lease.is_valid()
         {
             return Some(crate::actor::grant::lease_lost());
         }

@@ -30,6 +30,38 @@ use crate::actor::{AskFault, InboundCall, StoreError, StoredState};
 use crate::base::time;
 use crate::dispatch::task;
 
+impl Entity {
+    /// Closes the running step, and returns what the fields add to it.
+    #[inline(never)]
+    fn encode_step(
+        &self,
+        lock: Lock<'_>,
+        fields: &mut dyn StoredState,
+        access: Access,
+    ) -> Result<Encoded, StoreError> {
+        // Each arm releases the lock, because encoding runs user code.
+        let draft = match lock {
+            Lock::Idle(mut idle) => Ok(Some(idle.close_step(access))),
+            Lock::Expanded(mut core) => {
+                park_if_unanswered(self, &mut core);
+                core.close_step(access, self.options)
+            }
+        };
+
+        let encoded = draft.and_then(|draft| match draft {
+            Some(draft) => self.codec().encode(fields, draft),
+            None => {
+                // Only a write shows such an actor that the error was not decided on a stale state.
+                if access == Access::Write && !self.is_grain {
+                    self.core().force_write();
+                }
+                Ok(Encoded::default())
+            }
+        });
+        encoded.map_err(|error| self.named(&error))
+    }
+}
+
 impl Gate for Entity {
     fn load(
         self: Arc<Self>,
@@ -73,10 +105,10 @@ impl Gate for Entity {
 
     fn must_verify_message(&self) -> bool {
         let sharing = &self.journal.sharing;
-        let is_in_doubt = if self.is_strict() {
+        let is_in_doubt = if self.is_strict {
             sharing.may_be_shared(&self.id.kind)
         } else {
-            self.actor.base().owner().is_some() && !sharing.is_assured()
+            self.is_grain && !sharing.is_assured()
         };
         // The doubt may have ended, with a contest, since the cell asked for the status. So this comes second.
         is_in_doubt || self.contests() != self.polled_contests.load(Ordering::Relaxed)
@@ -147,7 +179,9 @@ impl Gate for Entity {
     ) -> Option<Undoable> {
         let may_write = self.options.has_events || access != Access::Read;
         let may_claim = is_handler && may_write && self.options.has_unique_index();
+        let saves_nothing = is_handler && !may_claim && !self.codec().needs_baseline(access);
         let beginning = match self.lock() {
+            Lock::Idle(_) if saves_nothing => return None,
             Lock::Idle(idle) if !may_claim && access != Access::Start => idle.core.beginning(),
             lock => lock.expand().begin_step(access, may_claim),
         };
@@ -176,25 +210,17 @@ impl Gate for Entity {
     }
 
     fn commit(&self, fields: &mut dyn StoredState, access: Access) -> Result<(), StoreError> {
-        let (draft, was_idle) = match self.lock() {
-            Lock::Idle(mut idle) => (Ok(Some(idle.close_step(access))), true),
-            Lock::Expanded(mut core) => {
-                park_if_unanswered(self, &mut core);
-                (core.close_step(access, self.options), false)
+        let is_known_unchanged = self.codec().is_known_unchanged(fields, access);
+        let (encoded, was_idle) = match self.lock() {
+            Lock::Idle(mut idle) if is_known_unchanged => {
+                idle.clear_baseline();
+                (Encoded::default(), true)
+            }
+            lock => {
+                let was_idle = matches!(lock, Lock::Idle(_));
+                (self.encode_step(lock, fields, access)?, was_idle)
             }
         };
-
-        let encoded = draft.and_then(|draft| match draft {
-            Some(draft) => self.codec().encode(fields, draft),
-            None => {
-                // Only a write shows such an actor that the error was not decided on a stale state.
-                if access == Access::Write && self.actor.base().owner().is_none() {
-                    self.core().force_write();
-                }
-                Ok(Encoded::default())
-            }
-        });
-        let encoded = encoded.map_err(|error| self.named(&error))?;
         let is_unchanged = was_idle && encoded.is_empty() && self.lost_lease().is_none();
         if is_unchanged && unchanged::end_step(self) {
             return Ok(());

@@ -5,6 +5,7 @@
 //! remember its outputs until then. Any other input [expands](super::lock) the state, and [`IdleEntity::expand`]
 //! replays what the step has done so far.
 
+use std::cell::Cell;
 use std::mem::take;
 
 use smallvec::SmallVec;
@@ -39,6 +40,35 @@ struct RunningStep {
     outputs: SmallVec<Output, 2>,
 }
 
+thread_local! {
+    /// Spares the next step on this thread an allocation.
+    static SPARE: Cell<Option<Box<RunningStep>>> = const { Cell::new(None) };
+}
+
+impl RunningStep {
+    fn recycled() -> Box<Self> {
+        let spare = SPARE.try_with(Cell::take);
+        spare.ok().flatten().unwrap_or_default()
+    }
+
+    fn recycle(mut self: Box<Self>) {
+        // There is no `..`, so that a new field cannot be forgotten.
+        let Self {
+            budget,
+            baseline,
+            told,
+            outputs,
+        } = &mut *self;
+        debug_assert!(
+            baseline.is_empty() && outputs.is_empty(),
+            "the step has ended"
+        );
+        *budget = None;
+        told.clear();
+        let _ = SPARE.try_with(|spare| spare.set(Some(self)));
+    }
+}
+
 impl IdleEntity {
     pub(super) fn new(core: IdleCore) -> Self {
         Self {
@@ -48,7 +78,7 @@ impl IdleEntity {
     }
 
     fn running(&mut self) -> &mut RunningStep {
-        self.running.get_or_insert_default()
+        self.running.get_or_insert_with(RunningStep::recycled)
     }
 
     pub(super) fn set_budget(&mut self, budget: Option<TimeBudget>) {
@@ -59,6 +89,17 @@ impl IdleEntity {
 
     pub(super) fn set_baseline(&mut self, baseline: Baseline) {
         self.running().baseline = baseline;
+    }
+
+    #[inline]
+    pub(super) fn clear_baseline(&mut self) {
+        if let Some(step) = self
+            .running
+            .as_mut()
+            .filter(|step| !step.baseline.is_empty())
+        {
+            step.baseline = Baseline::default();
+        }
     }
 
     /// Returns `true` if the running step may take another output and another recipient.
@@ -115,7 +156,9 @@ pub(super) fn end_step(entity: &Entity) -> bool {
             return false;
         };
         let Some(mut running) = idle.running.take_if(|step| !step.outputs.is_empty()) else {
-            idle.running = None;
+            if let Some(running) = idle.running.take() {
+                running.recycle();
+            }
             idle.core.end_step();
             return true;
         };
@@ -123,11 +166,12 @@ pub(super) fn end_step(entity: &Entity) -> bool {
         drop(idle);
 
         release_all(entity, &mut running.outputs, last_committed);
+        running.recycle();
     }
 }
 
 fn release_all(entity: &Entity, outputs: &mut SmallVec<Output, 2>, last_committed: StepNumber) {
-    let _outside_the_step = (Gated::enter(None), Scope::enter(None));
+    let _outside_the_step = (Gated::enter(None), Scope::leave());
     let mut outputs = outputs.drain(..);
     let waiting = outputs.find_map(|output| {
         let verdict = Ok(());

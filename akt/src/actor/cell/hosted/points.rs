@@ -28,9 +28,21 @@ use crate::actor::options::HandlerOptions;
 use crate::actor::remoting::transport::InboundCall;
 use crate::actor::step::{Access, Fact};
 use crate::actor::traits::Actor;
+use crate::base::panic::contain;
 
 /// On the way from the mailbox to the handler, in this order.
 impl Turn<'_> {
+    /// Precedes all else, so that a durable actor's memory arrives during the other checks.
+    #[cfg_attr(not(debug_assertions), inline(always))]
+    pub(in crate::actor::cell) fn before_turn<A: Actor>(&mut self) {
+        if const { A::DURABILITY.is_some() } {
+            self.base().prefetch_extras();
+            if let Some(session) = self.session() {
+                session.prefetch();
+            }
+        }
+    }
+
     /// Holds back the next message while the state is invalid or the store is behind.
     #[cfg_attr(not(debug_assertions), inline(always))]
     pub(in crate::actor::cell) fn check_store<A: Actor>(&mut self) -> Next {
@@ -272,8 +284,6 @@ impl Turn<'_> {
     #[inline]
     pub(in crate::actor::cell) fn intercept_start(&mut self) -> bool {
         if self.vtable().is_durable() {
-            // The new gate must wait for the writes of the previous one.
-            self.unpark_session();
             if let Some(outcome) = self.run_hook(Activity::Recovery) {
                 self.recovered(outcome);
             }
@@ -349,6 +359,14 @@ impl Turn<'_> {
     pub(in crate::actor::cell) fn before_timers_end(&mut self) {
         #[cfg(feature = "cluster")]
         self.pass_on_timers();
+    }
+
+    /// Follows the release of all else that the actor has owned. The gate refers to the cell, which would leak.
+    #[inline]
+    pub(in crate::actor::cell) fn after_release(&mut self) {
+        if let Some(session) = self.claim.session().and_then(Option::take) {
+            contain(|| drop(session));
+        }
     }
 }
 

@@ -311,6 +311,7 @@ impl Turn<'_> {
         if extras.is_some() {
             contain(|| drop(extras));
         }
+        self.after_release();
         if of_context.is_some() {
             contain(|| drop(of_context));
         }

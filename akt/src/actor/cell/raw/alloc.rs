@@ -14,14 +14,14 @@
 //!   cell may still hold a user's error whose destructor panics. That panic is caught, so the
 //!   memory and the parent reference are each released exactly once.
 
-use std::alloc::Layout;
 use std::any::Any;
 use std::mem::{ManuallyDrop, offset_of};
 use std::ptr::NonNull;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use super::{BODY, Base, Body, Cell, CellVTable, Head, body_of};
+use super::{BODY, Base, Body, Cell, CellVTable, Head, body_of, session};
+use crate::actor::cell::hosted::steps::Session;
 use crate::actor::cell::services::{AnyFactory, Handoff};
 use crate::actor::cell::shared_extras::LazyExtras;
 use crate::actor::cell::{Engine, Idle, Observation, OwnedExtras, SystemMessage};
@@ -80,7 +80,7 @@ pub(crate) fn create<A: Actor>(actor: A, cell_init: CellInit) -> NonNull<Head<A:
     const { assert!(offset_of!(Cell<A>, body) == BODY) };
     // Allocation does not unwind. A cleanup path would force the arguments into memory.
     let cell_init = ManuallyDrop::new(cell_init);
-    let memory = pool::raw_alloc(const { Layout::new::<Cell<A>>() });
+    let memory = pool::raw_alloc(const { session::layout::<A>() });
     let cell_init = ManuallyDrop::into_inner(cell_init);
     let cell = memory.cast::<Cell<A>>().as_ptr();
     // SAFETY: fresh memory of this layout.
@@ -91,6 +91,12 @@ pub(crate) fn create<A: Actor>(actor: A, cell_init: CellInit) -> NonNull<Head<A:
     unsafe { queue.write(MpscQueue::new()) };
     // SAFETY: as above.
     unsafe { (state as *mut A).write(actor) };
+    if let Some(offset) = const { session::offset::<A>() } {
+        // SAFETY: the layout includes the session.
+        let place = unsafe { memory.byte_add(offset.get()) };
+        // SAFETY: as above.
+        unsafe { place.cast::<Option<Session>>().write(None) };
+    }
     // SAFETY: the queue and the state are written.
     unsafe { init(memory.cast(), CellVTable::of::<A>(), cell_init) };
     memory.cast()

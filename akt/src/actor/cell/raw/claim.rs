@@ -5,20 +5,23 @@
 //!
 //! - `run` creates one [`Claim`] for each turn, and does not use it after it has released the actor.
 //! - Every reference into the body borrows the claim. So no two of them overlap, and none is alive
-//!   while a handler, a hook or a future runs, whose context reaches `engine` and `extras` too.
+//!   while a handler, a hook or a future runs, whose context reaches `engine`, `extras` and the session too.
 //! - A parked future holds the state and the context beyond such a borrow. Each method that uses
 //!   either asserts that none is parked, and the future never leaves this module.
 //! - `run` inspects a message while it is still in the queue's memory, and relies on the state
 //!   meanwhile. The methods that could invalidate either assert that it is not doing so.
 
+use std::any::Any;
 use std::marker::PhantomData;
 use std::ptr::NonNull;
 use std::task::{Context, Poll};
 
 use super::future::{HookSlot, Outcome, Parked, Slot, Step};
+use super::session::session_of;
 use super::vtable::{AnyQueue, Parts, WithMessage};
 use super::waker::waker;
 use super::{Base, Body, body_of};
+use crate::actor::cell::hosted::steps::Session;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::{Engine, OwnedExtras};
 use crate::actor::context::Ctx;
@@ -84,6 +87,15 @@ impl<'t> Claim<'t> {
     pub(in crate::actor::cell) fn extras(&mut self) -> &mut Option<Box<OwnedExtras>> {
         // SAFETY: as in `engine`.
         unsafe { &mut (*self.body()).extras }
+    }
+
+    /// Returns `None` if the actor is not durable.
+    #[inline]
+    pub(in crate::actor::cell) fn session(&mut self) -> Option<&mut Option<Session>> {
+        // SAFETY: as in `base`.
+        let mut place = unsafe { session_of(self.cell) }?;
+        // SAFETY: as in `engine`.
+        Some(unsafe { place.as_mut() })
     }
 
     /// Returns `false` between dropping the state and building a new one.
@@ -168,6 +180,19 @@ impl Claim<'_> {
     #[inline]
     pub(in crate::actor::cell) fn parts(&mut self) -> Option<Parts<'_>> {
         Some(self.parts_and_slot()?.0)
+    }
+
+    /// Returns `None` unless the actor has both.
+    #[inline]
+    pub(in crate::actor::cell) fn state_and_session(
+        &mut self,
+    ) -> Option<(&mut dyn Any, &mut Session)> {
+        // SAFETY: as in `base`.
+        let mut place = unsafe { session_of(self.cell) }?;
+        // The context, which also reaches the session, is not returned.
+        let (state, _) = self.parts()?.untyped();
+        // SAFETY: as in `engine`, and the session is disjoint from the state.
+        Some((state, unsafe { place.as_mut() }.as_mut()?))
     }
 
     #[inline]

@@ -3,17 +3,19 @@
 //! # Soundness
 //!
 //! The cell must be the context's own, which [`Ctx::base_ptr`] checks. No other reference to
-//! `engine` or `extras` may exist: a turn's references borrow its [`Claim`](super::Claim), so they
+//! `engine`, `extras` or the session may exist: a turn's references borrow its [`Claim`](super::Claim), so they
 //! have ended when it lends out the context or polls a future. The result borrows the context, so
 //! it cannot be obtained twice.
 //!
-//! A future must not keep the result across an `.await`, because the turn uses both fields while the
+//! A future must not keep the result across an `.await`, because the turn uses these fields while the
 //! future is parked. The result is a [`Lent`], which is not `Send`, so such a future does not compile.
 
 use std::marker::PhantomData;
 use std::ops::{Deref, DerefMut};
 
 use super::body_of;
+use super::session::session_of;
+use crate::actor::cell::hosted::steps::Session;
 use crate::actor::cell::{Engine, OwnedExtras};
 use crate::actor::context::Ctx;
 
@@ -65,6 +67,14 @@ impl<A> Ctx<A> {
         // SAFETY: as for the engine, and the two fields are disjoint.
         let extras = unsafe { &mut (*body).extras };
         (Lent::new(engine), Lent::new(extras.get_or_insert_default()))
+    }
+
+    /// Returns `None` if the actor is not durable.
+    pub(in crate::actor::cell) fn session_of_cell(&mut self) -> Option<Lent<'_, Option<Session>>> {
+        // SAFETY: as in `extras_of_cell`.
+        let mut place = unsafe { session_of(self.base_ptr()) }?;
+        // SAFETY: as for the engine there.
+        Some(Lent::new(unsafe { place.as_mut() }))
     }
 
     /// Returns a copy of the context that the current message came with.

@@ -7,6 +7,7 @@
 //! │  └─ lane          the mailbox
 //! ├─ Body             what only the owner of a turn sees: context, flags, the parked future
 //! └─ state            the user's `A`, which also belongs to the owner
+//! Session             only for a durable actor; see `session`
 //! ```
 //!
 //! Everything before the state has the same layout for all actor types. The engine is therefore not
@@ -35,6 +36,7 @@ pub(super) mod current;
 mod future;
 mod run;
 mod send;
+mod session;
 #[cfg(test)]
 pub(super) mod tests;
 pub(crate) mod vtable;

@@ -21,18 +21,21 @@ use std::ptr::NonNull;
 use super::current::Entered;
 use super::future::Slot;
 use super::waker::waker;
-use super::{Base, Cell, Claim};
+use super::{Base, Cell, Claim, session};
 use crate::actor::cell::backlog::Position;
 use crate::actor::cell::turn::{Exit, Next, Turn};
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::panic::catch;
-use crate::dispatch::{After, Pace, TaskHead};
+use crate::dispatch::{After, Pace, Prefetch, TaskHead};
 use crate::queue::{MpscQueue, Popped, Settle};
 
 /// # Safety
 /// `head` is the start of a live `Cell<A>`, and the caller passes on its claim.
 #[allow(unsafe_code)]
 pub(super) unsafe fn run<A: Actor>(head: NonNull<TaskHead>, pace: Pace) -> After {
+    if const { A::DURABILITY.is_some() } {
+        Prefetch::of_bytes(head.addr().get(), const { session::layout::<A>().size() }).start();
+    }
     // SAFETY: once the actor is released, nothing else runs before the guard is dropped.
     let entered = unsafe { Entered::new(head.cast()) };
     // SAFETY: guaranteed by the caller, and the turn is not used after the release.

@@ -13,10 +13,11 @@
 use std::alloc::Layout;
 use std::any::{Any, TypeId, type_name};
 use std::error::Error;
+use std::num::NonZeroUsize;
 use std::ptr::NonNull;
 
 use super::future::{HookSlot, Slot, Step};
-use super::{Base, Cell, Head, run};
+use super::{Base, Cell, Head, run, session};
 use crate::actor::call::caller::CallInfo;
 use crate::actor::cell::Activity;
 use crate::actor::cell::hosted::steps::DurableVTable;
@@ -45,6 +46,7 @@ pub(crate) struct CellVTable {
     /// Must be first: the dispatcher casts a pointer to the whole table.
     run: RunVTable,
     pub(super) layout: Layout,
+    pub(super) session_offset: Option<NonZeroUsize>,
     pub(super) queue: unsafe fn(NonNull<Base>) -> NonNull<dyn AnyQueue>,
     /// The state's memory, which may be uninitialized.
     pub(super) state: unsafe fn(NonNull<Base>) -> NonNull<dyn Any>,
@@ -100,7 +102,8 @@ impl<A: Actor> VTableOf<A> {
 
     const VTABLE: CellVTable = CellVTable {
         run: RunVTable { run: run::run::<A> },
-        layout: Layout::new::<Cell<A>>(),
+        layout: session::layout::<A>(),
+        session_offset: session::offset::<A>(),
         queue: queue::<A::Protocol>,
         state: state::<A>,
         rebuild: rebuild::<A>,

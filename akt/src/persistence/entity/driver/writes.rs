@@ -80,7 +80,7 @@ pub(super) async fn complete_and_write(
     sharing: Sharing,
 ) -> Result<(), StoreError> {
     // See `persistence::journal::epochs` for who may defer the commit of an epoch.
-    let may_defer = entity.actor.base().owner().is_some() && !entity.is_strict();
+    let may_defer = entity.is_grain && !entity.is_strict;
     let creation = if may_defer {
         LogSync::Deferred
     } else {
@@ -112,7 +112,7 @@ pub(crate) async fn complete(
     entity.codec().list_indexes(submission);
     submission.write.time = entity.now();
 
-    if entity.is_strict() && !entity.journal.sharing.is_writable() {
+    if entity.is_strict && !entity.journal.sharing.is_writable() {
         Box::pin(outlast(entity, || entity.journal.sharing.until_writable())).await?;
     }
     if !submission.unsettled.is_empty() {

@@ -69,6 +69,31 @@ impl FieldCodec<'_> {
         }
     }
 
+    /// Returns `true` if the fields add nothing to a step that has emitted and deleted nothing. It returns `false` if
+    /// only [`encode`](Self::encode) can tell.
+    #[inline]
+    pub(super) fn is_known_unchanged(&self, fields: &dyn StoredState, access: Access) -> bool {
+        if self.env.options.has_events || self.env.options.has_collections {
+            return false;
+        }
+        match access {
+            Access::Read => true,
+            Access::Write if self.env.may_skip_write => StateDigest::of_plain(fields)
+                .is_some_and(|plain| self.carried.lock().is_stored_plain(plain)),
+            Access::Write | Access::Hook | Access::Start => false,
+        }
+    }
+
+    /// Returns `false` if the [`baseline`](Self::baseline) of a step that needs no undo is empty.
+    #[inline]
+    pub(super) fn needs_baseline(&self, access: Access) -> bool {
+        match access {
+            Access::Read => false,
+            Access::Write => self.env.options.has_events || self.env.has_indexes,
+            Access::Hook | Access::Start => true,
+        }
+    }
+
     /// Brings the fields up to date with a step, and returns what it must write for them.
     pub(super) fn encode(
         &self,
@@ -192,6 +217,9 @@ impl FieldCodec<'_> {
         let payload = format::sorted_payload(fields)?;
         let digest = StateDigest::of_payload(format::VERSION, payload.as_slice());
         let must_write = self.replace_stored(digest, entries);
+        if let Some(plain) = StateDigest::of_plain(fields) {
+            self.carried.lock().set_stored_plain(plain);
+        }
         Ok(must_write.then(|| format::from_payload(payload.as_slice())))
     }
 

@@ -56,24 +56,22 @@ impl Turn<'_> {
         }
         if let Some(session) = self.session() {
             debug_assert!(
-                session.savepoint.is_none(),
+                session.savepoint().is_none(),
                 "an actor is in one transaction at a time"
             );
-            session.savepoint = Some(savepoint);
+            session.extras().savepoint = Some(savepoint);
         }
     }
 
     /// Also counts one that was released early, because its transaction may still be undone.
     pub(in crate::actor::cell::hosted) fn has_savepoint(&mut self) -> bool {
-        let session = self
-            .extras_if_any()
-            .and_then(|extras| extras.session.as_ref());
-        session.is_some_and(|session| session.savepoint.is_some() || session.has_continued)
+        self.session_extras()
+            .is_some_and(|it| it.savepoint.is_some() || it.has_continued)
     }
 
     /// Ends the savepoint of a committed step.
     pub(super) fn release_savepoint(&mut self) {
-        let savepoint = self.session().and_then(|session| session.savepoint.take());
+        let savepoint = self.session_extras().and_then(|it| it.savepoint.take());
         if savepoint.is_none() {
             return;
         }
@@ -87,10 +85,10 @@ impl Turn<'_> {
 
     pub(super) fn undo_transaction(&mut self) {
         // There is none if the call was refused before its handler.
-        let savepoint = self.session().and_then(|session| session.savepoint.take());
+        let savepoint = self.session_extras().and_then(|it| it.savepoint.take());
         let has_continued = self
-            .session()
-            .is_some_and(|session| std::mem::take(&mut session.has_continued));
+            .session_extras()
+            .is_some_and(|it| std::mem::take(&mut it.has_continued));
         if let Some(savepoint) = &savepoint {
             self.restore_behavior_and_timers(savepoint);
             self.restore_waits_and_stash(savepoint);
@@ -126,13 +124,13 @@ impl Turn<'_> {
 
     /// Returns `true` if a transaction's handler has changed something that an abort would undo.
     pub(super) fn has_changed_since_savepoint(&mut self) -> bool {
-        let Some(savepoint) = self.session().and_then(|session| session.savepoint.take()) else {
+        let Some(savepoint) = self.session_extras().and_then(|it| it.savepoint.take()) else {
             return false;
         };
         let has_changed = self.has_changed_since(&savepoint);
         let is_transaction = savepoint.stage == Stage::Transaction;
         if let Some(session) = self.session() {
-            session.savepoint = Some(savepoint);
+            session.extras().savepoint = Some(savepoint);
         }
         is_transaction && has_changed
     }

@@ -109,6 +109,9 @@ impl Turn<'_> {
 }
 
 fn budget_of(message: &mut dyn AnyMessage) -> Option<TimeBudget> {
+    if !message.is_special() {
+        return None;
+    }
     if let Some(call) = message.take_inbound() {
         let budget = call.budget();
         message.set_inbound(call);

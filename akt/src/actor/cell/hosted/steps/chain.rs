@@ -27,7 +27,7 @@ impl Turn<'_> {
             Some(true) => {
                 self.release_savepoint();
                 if let Some(session) = self.session() {
-                    session.has_continued = true;
+                    session.extras().has_continued = true;
                 }
                 self.run_pending_work()
             }

@@ -6,6 +6,7 @@ mod chain;
 mod claim;
 mod outage;
 mod requests;
+mod session;
 #[cfg(feature = "cluster")]
 mod subscribers;
 mod trace;
@@ -15,8 +16,9 @@ use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use self::abort::Savepoint;
 use self::requests::{attempt_note, has_own_key, with_incoming};
+pub(in crate::actor::cell) use self::session::Session;
+use self::session::SessionExtras;
 use self::trace::CommitTrace;
 pub(in crate::actor::cell) use self::vtable::DurableVTable;
 use crate::actor::call::kind::CallKind;
@@ -26,7 +28,7 @@ use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::observation::Running;
 use crate::actor::cell::raw::Outcome;
 use crate::actor::cell::turn::{Next, Turn};
-use crate::actor::cell::{Activity, HookSlot, OwnedExtras, Parts, Phase, Step, log};
+use crate::actor::cell::{Activity, HookSlot, Parts, Phase, Step, log};
 use crate::actor::context::Ctx;
 use crate::actor::error::{AskFault, SendFault};
 use crate::actor::options::HandlerOptions;
@@ -36,55 +38,16 @@ use crate::actor::remoting::transport::InboundCall;
 use crate::actor::reply::refused;
 use crate::actor::step::ticket::{Gated, Ticket};
 use crate::actor::step::undo_check::UndoCheck;
-use crate::actor::step::{
-    Access, AttemptVerdict, Fact, Gate, Status, StepNumber, StoredState, Until,
-};
+use crate::actor::step::{Access, AttemptVerdict, Fact, Gate, Status, StoredState, Until};
 use crate::actor::store_error::{StoreError, StoreErrorKind};
-use crate::actor::undo::UndoFlag;
 use crate::actor::{DeadLetter, DeadLetterReason};
 use crate::base::limits::{STORE_PAGE, STORE_RETRY};
-use crate::base::time::{self, Instant};
+use crate::base::time;
 use crate::supervision::Failure;
-
-/// The engine's side of a durable activation.
-pub(in crate::actor::cell) struct Session {
-    gate: Arc<dyn Gate>,
-    /// The step that is running.
-    open: Option<(StepNumber, Access)>,
-    /// Why a named actor's state could not be reloaded. It rejects messages until the next attempt.
-    outage: Option<StoreError>,
-    /// Set if the running step is traced and may change the state.
-    trace: Option<Box<CommitTrace>>,
-    /// The session was parked, and no message or step has come since.
-    was_idle: bool,
-    savepoint: Option<Box<Savepoint>>,
-    /// The savepoint of a transaction was released before its outcome.
-    has_continued: bool,
-    /// That of the running step.
-    undone: UndoFlag,
-    /// Set while an outage keeps the next step from running: when the waiting messages were last searched for asks.
-    searched_at: Option<Instant>,
-}
-
-impl Session {
-    fn new(gate: Arc<dyn Gate>, was_idle: bool) -> Box<Self> {
-        Box::new(Self {
-            gate,
-            open: None,
-            outage: None,
-            trace: None,
-            was_idle,
-            savepoint: None,
-            has_continued: false,
-            undone: UndoFlag::default(),
-            searched_at: None,
-        })
-    }
-}
 
 impl<A> Ctx<A> {
     pub(crate) fn gate(&mut self) -> Option<Arc<dyn Gate>> {
-        Some(Arc::clone(&self.extras_of_cell().1.session.as_ref()?.gate))
+        Some(Arc::clone(&self.session_of_cell()?.as_ref()?.gate))
     }
 
     /// Returns what to stash for `message`. A reminder or durable send is deleted when its step
@@ -123,14 +86,20 @@ pub(super) fn recover<'a>(
     }
     let (actor, ctx) = parts.untyped();
     let me = ctx.to_any_ref();
-    let session = &mut ctx.extras_of_cell().1.session;
+    let Some(mut session) = ctx.session_of_cell() else {
+        unreachable!("invariant: only durable actors recover");
+    };
+    // The new gate must wait for the writes of the previous one.
     let previous = session.take().map(|previous| previous.gate);
-    let gate = match (durability.open)(me, &durability.methods, previous) {
+    let gate = match (durability.open)(me.clone(), &durability.methods, previous) {
         Ok(gate) => gate,
         Err(error) => return slot.done(Err(error.into())),
     };
     let recovery = Arc::clone(&gate).load((durability.stored)(actor));
-    *session = Some(Session::new(gate, false));
+    if me.base().owner().is_some() {
+        me.base().set_grain_gate(&gate);
+    }
+    *session = Some(Session::new(gate, me.base()));
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
 
@@ -165,51 +134,30 @@ fn with_gated_call<T>(
 
 impl Turn<'_> {
     #[inline]
-    fn session(&mut self) -> Option<&mut Session> {
-        self.unpark_session();
-        self.extras_if_any()?.session.as_deref_mut()
+    pub(super) fn session(&mut self) -> Option<&mut Session> {
+        self.claim.session()?.as_mut()
     }
 
-    /// Frees the session and the extras of an idle grain, which are larger than its cell. Every step
-    /// and the termination ask for the session first, so user code never sees it parked.
-    fn park_session(&mut self) {
+    #[inline]
+    fn session_extras(&mut self) -> Option<&mut SessionExtras> {
+        self.session()?.extras_if_any()
+    }
+
+    /// Frees the extras of a grain that has nothing to do, because they are larger than its cell.
+    fn go_idle_if_done(&mut self) {
         if self.base().owner().is_some()
             && self.claim.is_queue_empty()
             && !self.has_waiting_messages()
-            && let Some(extras) = self.extras_if_any()
-            && let Some(session) = extras.session.take_if(|session| session.open.is_none())
-            && let Some(parked) = self.base().parked_gate()
+            && let Some(session) = self.session().filter(|session| session.access.is_none())
         {
-            *parked.lock() = Some(session.gate);
-            if let Some(extras) = self.claim.extras().take_if(|extras| extras.is_vacant()) {
-                extras.recycle();
-            }
+            session.go_idle();
+            self.free_unused_extras();
         }
     }
 
     pub(super) fn take_was_idle(&mut self) -> bool {
         self.session()
             .is_some_and(|session| std::mem::take(&mut session.was_idle))
-    }
-
-    #[inline]
-    pub(super) fn unpark_session(&mut self) {
-        let extras = self.extras_if_any();
-        if extras.is_none_or(|extras| extras.session.is_none()) {
-            self.restore_session();
-        }
-    }
-
-    #[inline(never)]
-    fn restore_session(&mut self) {
-        let parked = self.base().parked_gate();
-        if let Some(gate) = parked.and_then(|parked| parked.lock().take()) {
-            let extras = self
-                .claim
-                .extras()
-                .get_or_insert_with(OwnedExtras::recycled);
-            extras.session = Some(Session::new(gate, true));
-        }
     }
 
     pub(super) fn gate(&mut self) -> Option<Arc<dyn Gate>> {
@@ -223,13 +171,7 @@ impl Turn<'_> {
     }
 
     fn ticket(&mut self) -> Option<Ticket> {
-        let session = self.session()?;
-        let (step, _) = session.open?;
-        Some(Ticket {
-            gate: Arc::clone(&session.gate) as _,
-            undone: session.undone.clone(),
-            step,
-        })
+        self.session()?.ticket()
     }
 
     /// Holds this thread's messages for the running step until the guard is dropped.
@@ -238,21 +180,20 @@ impl Turn<'_> {
     }
 
     fn begin_step(&mut self, access: Access) {
-        let Some(session) = self.session() else {
-            return;
-        };
-        session.was_idle = false;
-        session.undone = UndoFlag::default();
-        session.open = Some((session.gate.step().number, access));
+        if let Some(session) = self.session() {
+            session.begin_step(access);
+        }
     }
 
     /// Gives the commit of the running step a span, if its handler has one.
     pub(super) fn trace_step(&mut self, running: Option<&Running>) {
         if let Some(span) = running.and_then(Running::traced_span)
             && let Some(session) = self.session()
-            && let Some((step, Access::Write)) = session.open
+            && session.access == Some(Access::Write)
+            && let Some(step) = session.open_step()
         {
-            session.trace = Some(Box::new(CommitTrace::new(span, &*session.gate, step)));
+            let trace = CommitTrace::new(span, &*session.gate, step);
+            session.extras().trace = Some(Box::new(trace));
         }
     }
 
@@ -260,7 +201,7 @@ impl Turn<'_> {
     /// if it did. The messages behind it are dequeued too, so that one read serves all of them.
     pub(super) fn defer_for_gate(&mut self, message: &mut dyn AnyMessage, origin: Origin) -> bool {
         let base = self.base();
-        let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
+        let Some(session) = self.session().filter(|session| session.outage().is_none()) else {
             return false;
         };
         if with_incoming(message, base, |it| session.gate.poll(Until::Known(it))) != Some(false) {
@@ -322,7 +263,7 @@ impl Turn<'_> {
         message: &mut dyn AnyMessage,
         mut origin: Origin,
     ) -> bool {
-        let Some(session) = self.session().filter(|session| session.outage.is_none()) else {
+        let Some(session) = self.session().filter(|session| session.outage().is_none()) else {
             return false;
         };
         if origin.is_verified || !session.gate.must_verify_message() {
@@ -398,7 +339,7 @@ impl Turn<'_> {
 
     /// Begins the step for a message, and decodes it. Returns `false` if no handler must run.
     fn admit(&mut self, message: &mut dyn AnyMessage, authorization: Authorization) -> bool {
-        if let Some(error) = self.session().and_then(|session| session.outage.clone()) {
+        if let Some(error) = self.session().and_then(|session| session.outage().cloned()) {
             self.reject(message, error);
             return false;
         }
@@ -413,7 +354,7 @@ impl Turn<'_> {
         let is_read_only = (durability.admit)(message, Some(&ticket));
         // The state of any other handler that writes decides what it repeats.
         if (runs_once || !is_read_only)
-            && let Some(context) = &mut self.extras().context
+            && let Some(context) = self.extras_if_any().and_then(|it| it.context.as_mut())
         {
             context.leave_request();
         }
@@ -441,6 +382,9 @@ impl Turn<'_> {
     ) -> Option<bool> {
         let base = self.base();
         let context = self.extras_if_any().and_then(|it| it.context.as_ref());
+        if context.is_none() && !message.is_special() {
+            return Some(false);
+        }
         let note = attempt_note(message, context, base);
         let gate = if note.is_some() { self.gate() } else { None };
         let judged = gate.zip(note).map(|(gate, note)| {
@@ -580,15 +524,18 @@ impl Turn<'_> {
 
     /// Commits the running step, unless it failed. No future may be parked.
     pub(super) fn end_step(&mut self, outcome: Outcome) -> Outcome {
-        let open = self.session().and_then(|session| session.open);
-        let (Some((_, access)), Some(gate)) = (open, self.gate()) else {
+        let Some(session) = self.session() else {
             return outcome;
         };
+        let Some(access) = session.access else {
+            return outcome;
+        };
+        let gate = Arc::clone(&session.gate);
         if outcome.is_err() || self.has_failure() {
             self.roll_back(Some(AskFault::NoReply));
             return outcome;
         }
-        if let Some(trace) = self.session().and_then(|session| session.trace.take()) {
+        if let Some(trace) = self.session_extras().and_then(|extras| extras.trace.take()) {
             trace.start();
         }
         if self.has_runtime_state() || self.base().child_count() > 0 {
@@ -612,7 +559,7 @@ impl Turn<'_> {
             );
             self.roll_back(Some(AskFault::Store(error.clone())));
         } else if let Some(session) = self.session() {
-            session.open = None;
+            session.access = None;
             #[cfg(feature = "cluster")]
             self.after_step();
         }
@@ -653,9 +600,11 @@ impl Turn<'_> {
     /// Rolls back the running step, if there is one.
     pub(super) fn roll_back(&mut self, failure: Option<AskFault>) {
         if let Some(session) = self.session()
-            && session.open.take().is_some()
+            && session.access.take().is_some()
         {
-            session.trace = None;
+            if let Some(extras) = session.extras_if_any() {
+                extras.trace = None;
+            }
             session.gate.roll_back(failure);
         }
     }
@@ -698,7 +647,7 @@ impl Turn<'_> {
             return self.stop_for(cause);
         }
         if let Some(session) = self.session() {
-            session.outage = Some(cause);
+            session.extras().outage = Some(cause);
         }
         self.lifecycle().enter(Phase::Running);
         self.wake_at(time::later(time::now(), STORE_RETRY));
@@ -789,22 +738,24 @@ impl Turn<'_> {
         let Some(session) = self.session() else {
             return Next::Message;
         };
-        if session.outage.is_some() {
+        if session.outage().is_some() {
             if !self.poll_wakeup() {
                 return Next::Message;
             }
             self.lifecycle().enter(Phase::New);
             return Next::Phase;
         }
-        let searched_at = session.searched_at.take();
+        let searched_at = session.extras_if_any().and_then(|it| it.searched_at.take());
         match session.gate.poll_ready() {
-            Status::Ready | Status::Queued if session.savepoint.is_some() => {
+            Status::Ready | Status::Queued if session.savepoint().is_some() => {
                 self.release_savepoint()
             }
             Status::Aborted => self.undo_transaction(),
             Status::Ready => {
-                session.has_continued = false;
-                self.park_session();
+                if let Some(extras) = session.extras_if_any() {
+                    extras.has_continued = false;
+                }
+                self.go_idle_if_done();
                 return Next::Message;
             }
             // A handoff waits for a grain that is stopping.

@@ -76,7 +76,7 @@ impl Turn<'_> {
             self.refuse_queued_asks()
         };
         if let Some(session) = self.session() {
-            session.searched_at = searched_at.or(Some(now));
+            session.extras().searched_at = searched_at.or(Some(now));
         }
         self.return_permits();
         exit
@@ -86,7 +86,7 @@ impl Turn<'_> {
     pub(in crate::actor::cell::hosted) fn refuse_asks_behind_future(&mut self) -> Option<Exit> {
         let session = self.session()?;
         session.gate.outage()?;
-        let searched_at = session.searched_at;
+        let searched_at = session.extras().searched_at;
 
         // The asks of an actor that is ending may be for its next activation.
         let lifecycle = self.lifecycle();
@@ -107,8 +107,8 @@ impl Turn<'_> {
 
     /// Follows the end of a parked future, which may have unstashed asks since the last search.
     pub(in crate::actor::cell::hosted) fn forget_search(&mut self) {
-        if let Some(session) = self.session() {
-            session.searched_at = None;
+        if let Some(extras) = self.session_extras() {
+            extras.searched_at = None;
         }
     }
 
