@@ -142,23 +142,28 @@ async fn slow_store_applies_backpressure() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn tells_to_a_stuck_actor_are_bounded_and_wait_only_once() {
+async fn tells_to_a_stuck_actor_are_bounded_and_none_is_lost() {
     let (_, node, a) = start().await;
+    let log = Log::default();
     let stuck = node
         .system()
-        .spawn(Recorder(Log::default()))
+        .spawn(Recorder(log.clone()))
         .mailbox(MailboxKind::bounded(1))
         .await
         .unwrap();
     stuck.suspend().unwrap();
+    let target = stuck.clone();
     let flood = run(
         &a,
-        move |_, _| while stuck.note(String::new()).tell().is_ok() {},
+        move |_, _| while target.note(String::new()).tell().is_ok() {},
     );
     assert_eq!(flood.await, Err(AskError::Timeout));
     pass(31).await;
+    stuck.resume().unwrap();
     assert_eq!(a.items().await, Ok(vec![]));
-    assert_eq!(node.system().dead_letter_count(), OUTPUTS_MAX - 1);
+    stuck.note("last".into()).await.unwrap();
+    assert_eq!(log.count("") as u64, OUTPUTS_MAX);
+    assert_eq!(node.system().dead_letter_count(), 0);
 }
 
 #[tokio::test(start_paused = true)]

@@ -680,16 +680,28 @@ async fn pending_timer_keeps_its_grain_active_and_an_interval_does_not() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn tells_wait_for_a_full_mailbox() {
-    let node = host(&MemoryStore::new()).await;
-    let latch = Latch::default();
-    let log = Log::default();
-    let sink = node.system().spawn(Sink(latch.clone(), log.clone()));
-    let sink = sink.mailbox(MailboxKind::bounded(4)).await.unwrap();
-    node.grain::<Device>(1).flood(sink, 500).tell().unwrap();
-    pass(5).await;
-    latch.open(500);
-    eventually("all are handled", async || log.count("taken") == 500).await;
+async fn tells_wait_for_a_full_mailbox_and_exceed_it_only_slowly() {
+    const TELLS: usize = 3000;
+    // One message is being handled. Each 30 seconds, 1,024 more exceed the capacity.
+    for (seconds, queued) in [(25, 4), (35, 4 + 1024), (65, 4 + 2048), (200, TELLS - 1)] {
+        let node = host(&MemoryStore::new()).await;
+        let latch = Latch::default();
+        let log = Log::default();
+        let sink = node.system().spawn(Sink(latch.clone(), log.clone()));
+        let sink = sink.mailbox(MailboxKind::bounded(4)).await.unwrap();
+        let flood = node.grain::<Device>(1).flood(sink.clone(), TELLS as u64);
+        flood.tell().unwrap();
+        pass(seconds).await;
+        assert_eq!(
+            sink.as_actor_ref().stats().unwrap().mailbox,
+            queued,
+            "after {seconds} s"
+        );
+
+        latch.open(TELLS);
+        eventually("all are handled", async || log.count("taken") == TELLS).await;
+        node.shutdown().await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,7 +1,11 @@
 //! The state of non-default mailboxes: capacity permits or a locked queue.
 
+use std::cell::Cell;
 use std::fmt;
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 
 use tokio::sync::{Semaphore, TryAcquireError};
 
@@ -12,6 +16,25 @@ use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::loopback::RoundTrip;
 use crate::base::sync::{AtomicBool, AtomicUsize, Ordering};
 use crate::dispatch::{self, in_line};
+
+thread_local! {
+    /// References of any kind, some of them the user's, stand between a sender and the mailbox that it waits for.
+    static EXCEEDS_CAPACITY: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Makes a send that `poll` polls enter its mailbox, instead of waiting for capacity there.
+pub(in crate::actor) fn exceeding_capacity<R>(poll: impl FnOnce() -> R) -> R {
+    struct Restore(bool);
+
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            EXCEEDS_CAPACITY.set(self.0);
+        }
+    }
+
+    let _restore = Restore(EXCEEDS_CAPACITY.replace(true));
+    poll()
+}
 
 /// The capacity permits of a mailbox.
 ///
@@ -105,13 +128,20 @@ impl MailboxPolicy {
 
     /// Waits for a permit. Dropping the future loses its position in the queue.
     pub(crate) async fn take(&self) -> Result<(), SendFault> {
-        match in_line(self.capacity.acquire()).await {
-            Ok(permit) => {
+        let mut acquire = pin!(in_line(self.capacity.acquire()));
+        poll_fn(move |cx| match acquire.as_mut().poll(cx) {
+            Poll::Ready(Ok(permit)) => {
                 permit.forget();
-                Ok(())
+                Poll::Ready(Ok(()))
             }
-            Err(_) => Err(SendFault::Stopped),
-        }
+            Poll::Ready(Err(_)) => Poll::Ready(Err(SendFault::Stopped)),
+            Poll::Pending if EXCEEDS_CAPACITY.get() => {
+                self.take_or_owe();
+                Poll::Ready(Ok(()))
+            }
+            Poll::Pending => Poll::Pending,
+        })
+        .await
     }
 
     /// Marks the actor as draining. Must be called before it releases another permit.

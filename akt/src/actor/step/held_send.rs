@@ -6,6 +6,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
+use tokio::task::unconstrained;
 
 use crate::actor::ActorPath;
 use crate::actor::call::deferred_send::{DeferredSend, refuse};
@@ -16,26 +17,34 @@ use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::SendFault;
 #[cfg(feature = "cluster")]
 use crate::actor::grant::{self, Grant, Inherited};
-use crate::base::limits::DURABLE_SEND_TIMEOUT;
+use crate::actor::mailbox::policy::exceeding_capacity;
+use crate::base::limits::{DURABLE_SEND_EXCESS, DURABLE_SEND_TIMEOUT};
 use crate::base::time;
 
 tokio::task_local! {
     /// The recipients for which the last message has waited in vain.
-    static STUCK: RefCell<Vec<ActorPath>>;
+    static STUCK: RefCell<Vec<Stuck>>;
 }
 
-/// Runs a task that releases outputs. A recipient that takes no messages delays it once, and not for each of them.
+struct Stuck {
+    recipient: ActorPath,
+    /// The messages that have exceeded its capacity since that wait.
+    excess: usize,
+}
+
+/// Runs a task that releases outputs. A recipient that takes no messages does not delay it for each of them.
 #[cfg(feature = "persistence")]
 pub(crate) fn releasing_outputs<F: Future>(task: F) -> impl Future<Output = F::Output> {
     STUCK.scope(RefCell::default(), task)
 }
 
-fn take_stuck(path: &dyn Fn() -> ActorPath) -> bool {
-    let take = |stuck: &RefCell<Vec<ActorPath>>| {
+fn take_stuck(path: &dyn Fn() -> ActorPath) -> Option<Stuck> {
+    let take = |stuck: &RefCell<Vec<Stuck>>| {
         let mut stuck = stuck.borrow_mut();
-        stuck.extract_if(.., |it| *it == path()).count() > 0
+        let position = stuck.iter().position(|it| it.recipient == path())?;
+        Some(stuck.swap_remove(position))
     };
-    STUCK.try_with(take).unwrap_or(false)
+    STUCK.try_with(take).ok().flatten()
 }
 
 /// What a message takes from the thread on which its handler has sent it.
@@ -119,24 +128,38 @@ impl HeldSend {
     }
 
     /// The sender has been told that the message is accepted, so even a tell waits for capacity.
+    ///
+    /// The wait has a limit, because the recipient may itself be waiting for the sender. The message then exceeds the
+    /// capacity of a mailbox on this node. It fails only if it has not reached its mailbox.
     pub(crate) async fn send(mut self) -> Result<(), DeadLetter> {
-        let was_stuck = take_stuck(&|| self.send.0.recipient());
+        let stuck = take_stuck(&|| self.send.0.recipient());
         let circumstances = &self.circumstances;
         let mut sending = self.send.0.send();
-        let polling = poll_fn(|cx| circumstances.enter(|| sending.poll_unpin(cx)));
-        let sent = if was_stuck {
-            tokio::task::unconstrained(polling).now_or_never()
-        } else {
-            time::within(DURABLE_SEND_TIMEOUT, polling).await
+        let mut polling = poll_fn(|cx| circumstances.enter(|| sending.poll_unpin(cx)));
+        let in_time = match stuck {
+            Some(_) => unconstrained(&mut polling).now_or_never(),
+            None => time::within(DURABLE_SEND_TIMEOUT, &mut polling).await,
         };
+        if let Some(sent) = in_time {
+            drop(sending);
+            return sent.map(drop).map_err(|fault| self.dead_letter(&fault));
+        }
 
-        let Some(sent) = sent else {
-            let fault = refuse(SendFault::MailboxFull, Box::new(sending));
-            let _ = STUCK.try_with(|stuck| stuck.borrow_mut().push(self.send.0.recipient()));
-            return Err(self.dead_letter(&fault));
+        let mut excess = stuck.map_or(0, |stuck| stuck.excess);
+        let sent = match exceeding_capacity(|| unconstrained(polling).now_or_never()) {
+            Some(sent) => {
+                drop(sending);
+                excess += 1;
+                sent.map(drop)
+            }
+            None => Err(refuse(SendFault::MailboxFull, Box::new(sending))),
         };
-        drop(sending);
-        sent.map(drop).map_err(|fault| self.dead_letter(&fault))
+        // The next message waits again, so that the mailbox cannot grow at the sender's pace.
+        if excess < DURABLE_SEND_EXCESS {
+            let recipient = self.send.0.recipient();
+            let _ = STUCK.try_with(|stuck| stuck.borrow_mut().push(Stuck { recipient, excess }));
+        }
+        sent.map_err(|fault| self.dead_letter(&fault))
     }
 
     fn dead_letter(&self, fault: &SendFault) -> DeadLetter {

@@ -28,8 +28,11 @@ pub(crate) const OUTAGE_BACKOFF: crate::base::backoff::Backoff =
 #[cfg(feature = "persistence")]
 pub(crate) const OUTAGE_REPLY_WAIT: Duration = Duration::from_secs(1);
 
-/// How long a durable actor's message waits for mailbox capacity before it is dropped.
+/// How long a durable actor's message waits for mailbox capacity before it exceeds that.
 pub(crate) const DURABLE_SEND_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// How many messages of one sender may exceed a mailbox's capacity after each such wait.
+pub(crate) const DURABLE_SEND_EXCESS: usize = 1024;
 
 /// Maximum length of an idempotency key or a reminder's name.
 pub(crate) const DURABLE_NAME_BYTES: usize = 256;
