@@ -373,7 +373,7 @@ impl<'a> Snapshots<'a> {
             }
             self.carried.lock().set_unknown(unknown);
             self.carried.lock().origin = Origin::StoredState;
-            self.carried.lock().stored = StateDigest::of(state);
+            self.carried.lock().set_stored(StateDigest::of(state));
             return Ok(snapshot.event);
         }
 

@@ -298,8 +298,11 @@ impl Base {
         self.colder_if_any()?.gate.lock().as_ref()?.upgrade()
     }
 
-    pub(super) fn set_grain_gate(&self, gate: &Arc<dyn Gate>) {
-        *self.colder().gate.lock() = Some(Arc::downgrade(gate));
+    /// Does nothing unless the actor is a grain.
+    pub(super) fn set_grain_gate(&self, gate: Option<&Arc<dyn Gate>>) {
+        if self.owner().is_some() {
+            *self.colder().gate.lock() = gate.map(Arc::downgrade);
+        }
     }
 
     /// Returns the allocations behind the extras that a grain reads for each message.

@@ -365,6 +365,7 @@ impl Turn<'_> {
     #[inline]
     pub(in crate::actor::cell) fn after_release(&mut self) {
         if let Some(session) = self.claim.session().and_then(Option::take) {
+            self.base().set_grain_gate(None);
             contain(|| drop(session));
         }
     }

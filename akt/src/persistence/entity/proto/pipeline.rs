@@ -140,8 +140,10 @@ impl Core {
 
     /// Returns `true` if no write or output is pending. Otherwise, the actor is woken later.
     pub(crate) fn poll_flushed(&mut self) -> bool {
-        self.pipeline.is_awaited = self.may_be_writing();
-        !self.pipeline.is_awaited
+        let is_writing = self.may_be_writing();
+        // A shutdown also asks, and must not cancel the wakeup for which the actor waits.
+        self.pipeline.is_awaited |= is_writing;
+        !is_writing
     }
 
     /// Returns `true` if the store may have stopped matching the state since that was last checked.

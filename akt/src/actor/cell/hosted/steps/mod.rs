@@ -96,9 +96,7 @@ pub(super) fn recover<'a>(
         Err(error) => return slot.done(Err(error.into())),
     };
     let recovery = Arc::clone(&gate).load((durability.stored)(actor));
-    if me.base().owner().is_some() {
-        me.base().set_grain_gate(&gate);
-    }
+    me.base().set_grain_gate(Some(&gate));
     *session = Some(Session::new(gate, me.base()));
     slot.run_on_any_thread(async move { Ok(recovery.await?) })
 }
