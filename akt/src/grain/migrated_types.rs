@@ -37,7 +37,8 @@ impl GrainsBuilder {
         }
 
         let executable = executable::id().await;
-        let running = ask_members(&self.cluster).await;
+        let mut running = ask_members(&self.cluster).await;
+        share_names(&mut running);
         for kind in &self.kinds {
             if let Some(migration) = &kind.migration {
                 if let Some(id) = executable {
@@ -208,6 +209,22 @@ impl Service {
             }
         }
         Response::MigratedTypes(kinds)
+    }
+}
+
+/// Gives a host that has not run a grain of a kind the names of another host with the same types. The outcome would
+/// otherwise depend on where the grains were placed.
+fn share_names(running: &mut [(NodeId, MigratedKind)]) {
+    let mut named: Vec<_> = running.iter().map(|(_, kind)| kind.clone()).collect();
+    named.retain(|kind| kind.fields.names.is_some());
+    for (_, kind) in running {
+        let is_same =
+            |it: &&MigratedKind| it.name == kind.name && it.fields.types == kind.fields.types;
+        if kind.fields.names.is_none()
+            && let Some(other) = named.iter().find(is_same)
+        {
+            kind.fields.names.clone_from(&other.fields.names);
+        }
     }
 }
 

@@ -202,6 +202,13 @@ impl Migration {
         for field in &self.fields {
             labels.push(field.label(&addresses, &(field.locate)(grain)));
         }
+
+        // A declared name that no other value has identifies a part, as a field's name does the field.
+        let names: Vec<_> = labels.iter().map(|label| label.name).collect();
+        for (label, field) in labels.iter_mut().zip(&self.fields) {
+            let is_unique = names.iter().filter(|name| **name == label.name).count() == 1;
+            label.is_part &= !(field.name.is_some() && is_unique);
+        }
         labels
     }
 
@@ -248,8 +255,8 @@ impl Migration {
         report: &dyn Fn(&dyn Display),
     ) {
         let setter = self.program();
-        let addresses = (self.addresses)(grain);
-        for (position, field) in self.fields.iter().enumerate() {
+        let labels = self.labels(grain);
+        for (position, (field, label)) in self.fields.iter().zip(labels).enumerate() {
             let mut known = field.encode(grain, ReadBack::Whole);
             if let Err(error) = &known {
                 report(error);
@@ -273,7 +280,7 @@ impl Migration {
 
             let sent = SentField {
                 setter,
-                label: field.label(&addresses, &(field.locate)(grain)),
+                label,
                 value,
             };
             sent.write(&mut |bytes| out.extend_from_slice(bytes));

@@ -563,6 +563,24 @@ async fn renamed_or_replaced_field_is_refused_unless_it_keeps_its_name() {
 }
 
 #[tokio::test]
+async fn host_that_has_run_no_grain_does_not_refuse_another_order() {
+    let first = member("first", &[]).grain_kind(ranges_from_factory());
+    let first = first.start().await.unwrap();
+    let second = member("second", &[first.cluster().local_node().addr]);
+    let second = second
+        .grain_kind(ranges_from_factory())
+        .start()
+        .await
+        .unwrap();
+    assert_eq!(first.grain::<Range>(1).raise().await, Ok(1));
+
+    let node = replace(first, member("new", &[]).grain_kind(ranges(&["high"]))).await;
+    second.shutdown().await;
+    assert_eq!(node.grain::<Range>(1).numbers().await, Ok((0, 1, 0)));
+    node.shutdown().await;
+}
+
+#[tokio::test]
 async fn field_is_replaced_in_two_releases() {
     let host = |name: &str, fields: &[&str]| member(name, &[]).grain_kind(ranges(fields));
     let mut node = raised_range().await;
@@ -720,6 +738,21 @@ async fn carried_value_reaches_its_field_in_a_later_release() {
     node = replace(node, host("rolled-back", &["low"])).await;
     node = replace(node, host("later", &["low", "retries", "high"])).await;
     assert_eq!(node.grain::<Range>(1).numbers().await, Ok((0, 1, 0)));
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn carried_part_with_a_declared_name_reaches_a_later_release() {
+    let base = || GrainKind::<Parts>::default().migrate(|it| &mut it.other.1);
+    let host = |name: &str, kind: GrainKind<Parts>| member(name, &[]).grain_kind(kind);
+    let mut node = host("first", base()).start().await.unwrap();
+    let with = base().migrate_as("hits", |it| &mut it.counts.0);
+    node = replace(node, host("with", with)).await;
+    assert_eq!(node.grain::<Parts>(1).raise().await, Ok((1, 0)));
+    node = replace(node, host("rolled-back", base())).await;
+    let later = base().migrate_as("hits", |it| &mut it.counts.0);
+    node = replace(node, host("later", later)).await;
+    assert_eq!(node.grain::<Parts>(1).count().await, Ok(1));
     node.shutdown().await;
 }
 

@@ -314,6 +314,53 @@ async fn unchanged_code_in_another_build_starts_new_grains_without_the_other_dat
     assert!(is_refused(&us, unused_key(), UNCONFIRMED).await);
 }
 
+/// Declares a release of a kind whose key has these variants, and whose home is always `us`.
+macro_rules! owners {
+    ($module:ident: $($variant:ident),*) => {
+        mod $module {
+            use super::*;
+
+            #[derive(Debug, Clone, PartialEq, Eq, Hash, GrainKey)]
+            pub enum Owner {
+                $($variant(u64)),*
+            }
+
+            #[grain(key = Owner, name = "Purse", durable)]
+            #[derive(Default)]
+            pub struct Purse(u64);
+
+            #[handlers]
+            impl Purse {
+                #[handler]
+                pub fn add(&mut self) -> u64 {
+                    self.0 += 1;
+                    self.0
+                }
+            }
+
+            pub fn kind() -> GrainKind<Purse> {
+                GrainKind::<Purse>::default().home(|_| "us")
+            }
+        }
+    };
+}
+
+owners!(users: User);
+owners!(teams: User, Team);
+
+#[tokio::test]
+async fn key_that_the_other_datacenter_cannot_decode_is_not_claimed_there() {
+    let world = World::new();
+    let node = |local, store: &LargeStore| {
+        bare(config(local, &world.plane).trust(["eu", "us"])).store(store.0.clone())
+    };
+    let eu = node("eu", &world.eu).grain_kind(users::kind());
+    let (_eu, us) = pair(eu, node("us", &world.us).grain_kind(teams::kind())).await;
+    for owner in [teams::Owner::User(1), teams::Owner::Team(1)] {
+        assert_eq!(within(us.grain::<teams::Purse>(owner).add()).await, Ok(1));
+    }
+}
+
 #[tokio::test]
 async fn undeclared_function_needs_a_datacenter_that_has_declared_settings() {
     let world = World::new();

@@ -121,6 +121,12 @@ impl Links {
         self.home(kind, key).filter(|name| **name != *self.local)
     }
 
+    /// Returns `false` also for a key that this release cannot decode, whose grain cannot run here.
+    #[cfg(feature = "persistence")]
+    pub(in crate::grain) fn is_local(&self, kind: KindId, key: &[u8]) -> bool {
+        !self.homes.contains_key(&kind) || self.home(kind, key).is_some_and(|it| *it == *self.local)
+    }
+
     pub(super) fn home(&self, kind: KindId, key: &[u8]) -> Option<String> {
         let home = self.homes.get(&kind)?;
         // After a panic, no datacenter may activate the grain.

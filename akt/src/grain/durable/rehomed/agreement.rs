@@ -45,8 +45,9 @@ use crate::wire::KindId;
 /// How often a node compares its settings with a datacenter that has not settled on them.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Replaces that interval while a reachable datacenter stays silent, which it does forever if it does not host the kind.
-const SILENT_BACKOFF: Backoff = Backoff::exponential(COMPARE_INTERVAL, Duration::from_secs(30));
+/// Replaces that interval while an agreement may never come: the other datacenter does not host the kind, or runs
+/// another executable with an undeclared function.
+const LASTING_BACKOFF: Backoff = Backoff::exponential(COMPARE_INTERVAL, Duration::from_secs(30));
 
 /// How long a host works on a [hurried](FindGrain::is_hurried) lookup.
 const HURRIED_TIMEOUT: Duration = Duration::from_millis(500);
@@ -353,7 +354,8 @@ impl Agreement {
     }
 
     async fn compare_until_agreed(&self, hash: u64, datacenter: &str, peer: &Peer) {
-        let mut delays = SILENT_BACKOFF.delays();
+        let mut delays = LASTING_BACKOFF.delays();
+        let mut asked = None;
         loop {
             let comparing = peer.comparing.lock().await;
             if peer.standing() == Standing::Agrees {
@@ -362,11 +364,17 @@ impl Agreement {
             self.compare(hash, datacenter, peer).await;
             drop(comparing);
 
-            // An unreachable datacenter gets no request, and must be asked soon after its return.
-            let is_reachable = self.links.members(datacenter).usable().is_ok();
-            if peer.standing() != Standing::Silent || !is_reachable {
+            let may_last = match peer.standing() {
+                Standing::Silent => true,
+                Standing::Differs => peer.is_undeclared.load(Ordering::Relaxed),
+                Standing::Untried | Standing::Agrees => false,
+            };
+            // An unreachable datacenter gets no request, and a new member may give another reply.
+            let members = self.links.members(datacenter).usable().ok();
+            if !may_last || members.is_none() || members != asked {
                 delays.reset();
             }
+            asked = members;
             time::sleep(delays.advance()).await;
         }
     }
@@ -414,8 +422,11 @@ impl Agreement {
         R: Request<Response = Option<T>> + Sync,
     {
         let ask = async {
+            // A member that has crashed must leave time for another.
+            let patience = DATACENTER_TIMEOUT / if members.len() > 1 { 2 } else { 1 };
             for member in members {
-                if let Ok(Some(response)) = self.remote.request(member, request).await {
+                let reply = time::within(patience, self.remote.request(member, request)).await;
+                if let Some(Ok(Some(response))) = reply {
                     return Some(response);
                 }
             }
@@ -522,7 +533,7 @@ impl Agreement {
     }
 
     fn claims(&self, key: &[u8]) -> bool {
-        self.links.foreign_home(self.id, key).is_none()
+        self.links.is_local(self.id, key)
     }
 
     async fn reply_to_lookup(&self, request: FindGrain) -> Result<Finding, StoreError> {
