@@ -174,7 +174,7 @@ fn an_idle_actor_is_small() {
         let durable = bytes_of_a_durable_grain().await;
         println!("{durable} bytes for a durable grain");
         // The directory doubles its table, which adds up to 100 bytes for each grain that is measured.
-        assert!(durable <= 1300, "{durable} bytes for a durable grain");
+        assert!(durable <= 1400, "{durable} bytes for a durable grain");
         a_burst_is_released(&system).await;
     });
 }

@@ -159,7 +159,7 @@ async fn tells_to_a_stuck_actor_are_bounded_and_none_is_lost() {
     );
     assert_eq!(flood.await, Err(AskError::Timeout));
     pass(31).await;
-    stuck.resume().unwrap();
+    stuck.reinstate().unwrap();
     assert_eq!(a.items().await, Ok(vec![]));
     stuck.note("last".into()).await.unwrap();
     assert_eq!(log.count("") as u64, OUTPUTS_MAX);

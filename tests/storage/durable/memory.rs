@@ -495,8 +495,14 @@ struct Gauge {
 impl Gauge {
     #[handler]
     pub fn set(&mut self, values: Plain, fails: bool) -> Result<(), ()> {
-        (self.number, self.ratio, self.flag) = (values.0, values.1, values.2);
-        (self.text, self.optional, self.list) = (values.3, values.4, values.5);
+        (
+            self.number,
+            self.ratio,
+            self.flag,
+            self.text,
+            self.optional,
+            self.list,
+        ) = values;
         if fails { Err(()) } else { Ok(()) }
     }
 
@@ -513,7 +519,8 @@ impl Gauge {
 
     #[handler]
     pub fn get(&self) -> Plain {
-        let (text, list) = (self.text.clone(), self.list.clone());
+        let text = self.text.clone();
+        let list = self.list.clone();
         (
             self.number,
             self.ratio,
@@ -689,8 +696,8 @@ async fn tells_wait_for_a_full_mailbox_and_exceed_it_only_slowly() {
         let log = Log::default();
         let sink = node.system().spawn(Sink(latch.clone(), log.clone()));
         let sink = sink.mailbox(MailboxKind::bounded(4)).await.unwrap();
-        let flood = node.grain::<Device>(1).flood(sink.clone(), TELLS as u64);
-        flood.tell().unwrap();
+        let device = node.grain::<Device>(1);
+        device.flood(sink.clone(), TELLS as u64).tell().unwrap();
         pass(seconds).await;
         assert_eq!(
             sink.as_actor_ref().stats().unwrap().mailbox,

@@ -193,9 +193,12 @@ impl ::akt::__private::ActorSpec for Account {
     .balance, ::akt::__private::CollectionProbe:: < u64 > ::IS_COLLECTION,
     ::akt::__private::CollectionProbe:: < u64 >
     ::with_migration(::akt::__private::stored_part_of:: < u64 > ())) ?; }
-    ::core::result::Result::Ok(()) } fn replay(& mut self, __event : &
-    [::core::primitive::u8]) -> ::core::result::Result < (), ::akt::__private::NamedError
-    > { ::akt::__private::replay_event:: < Self > (self, __event) } }
+    ::core::result::Result::Ok(()) } fn copy_plain_fields(& self, __copy : & mut
+    ::akt::__private::PlainFields) -> bool { use ::akt::__private::NotCollection as _; if
+    ! ::akt::__private::CollectionProbe:: < u64 > ::copy_plain(& self.balance, __copy) {
+    return false; } true } fn replay(& mut self, __event : & [::core::primitive::u8]) ->
+    ::core::result::Result < (), ::akt::__private::NamedError > {
+    ::akt::__private::replay_event:: < Self > (self, __event) } }
     #[automatically_derived] impl ::akt::__private::Durable for Account { const OPTIONS :
     ::akt::__private::DurableOptions = { let mut __options =
     ::akt::__private::DurableOptions::DEFAULT; __options.describe = < Self as
