@@ -4,6 +4,7 @@
 # These need no server. `.ci/run` still opens the SQLite store of each release.
 LONG_TESTS=(
   ::sqlite_imports::
+  datacenter::homes::burst_of_calls durable::gate::tells_to_a_stuck_actor
   durable::busy_nodes:: durable::hang_ups:: durable::overload::spike
   durable::model::sqlite_matches_the_model
   durable::processes::sqlite_loses_nothing_to_kills saga::processes::sqlite_transfers
