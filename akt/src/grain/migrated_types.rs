@@ -6,19 +6,20 @@
 //! A rollback may fail to read a value, for which its node logs an error.
 //!
 //! Only a grain shows the names, and a factory needs a key, so the running nodes also send one. If they have none, no
-//! grain of the kind has run yet, and only the types are compared.
+//! grain of the kind has run yet, and the names are compared [before the first one](super::first_grain).
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::migration::Migration;
-use super::proto::{MigratedFields, MigratedKind, Request, Response};
+use super::proto::{MigratedFields, MigratedKind, ProgramId, Request, Response};
 use super::service::Service;
 use super::{GrainsBuilder, GrainsError, Registration, executable};
 use crate::base::join::join_all;
 use crate::base::{panic, time};
 use crate::cluster::Cluster;
-use crate::remote::NodeId;
+use crate::remote::{ControlError, NodeId};
+use crate::supervision::Failure;
 use crate::wire::{KindId, TypeShape, is_same_type_name};
 
 /// How long a start waits for a member. One that does not reply may have crashed, and is skipped.
@@ -36,19 +37,35 @@ impl GrainsBuilder {
             return Ok(self);
         }
 
-        let executable = executable::id().await;
-        let mut running = ask_members(&self.cluster).await;
-        share_names(&mut running);
-        for kind in &self.kinds {
-            if let Some(migration) = &kind.migration {
-                if let Some(id) = executable {
-                    migration.executable.get_or_init(|| id);
-                }
-                let checked = self.check_migrated_kind(kind, migration, &running)?;
-                self.hosting.migrated.push(checked);
+        if let Some(id) = executable::id().await {
+            for migration in self.kinds.iter().filter_map(|it| it.migration.as_ref()) {
+                migration.executable.get_or_init(|| id);
             }
         }
+
+        let running = ask_members(&self.cluster, |_| Request::MigratedTypes).await;
+        let mut checked = self.check_migrated_kinds(&running)?;
+        if checked.iter().any(|kind| !kind.uncompared.is_empty()) {
+            // A host may have run its first grain since its reply, so the new replies are checked too.
+            let as_successor = |node| Request::MigratedTypesForSuccessor {
+                kinds: uncompared_kinds(&checked, &running, node),
+            };
+            let replies = ask_members(&self.cluster, as_successor).await;
+            checked = self.check_migrated_kinds(&replies)?;
+        }
+        self.hosting.migrated = checked;
         Ok(self)
+    }
+
+    fn check_migrated_kinds(
+        &self,
+        running: &[(NodeId, MigratedKind)],
+    ) -> Result<Vec<MigratedKind>, GrainsError> {
+        let migrating = self.kinds.iter().filter_map(|kind| {
+            let migration = kind.migration.as_ref()?;
+            Some(self.check_migrated_kind(kind, migration, running))
+        });
+        migrating.collect()
     }
 
     /// Compares a kind with its running hosts, and returns what this node tells the nodes that start later.
@@ -60,19 +77,15 @@ impl GrainsBuilder {
     ) -> Result<MigratedKind, GrainsError> {
         let name = kind.name().text;
         let hosts: Vec<_> = running.iter().filter(|(_, it)| it.name == name).collect();
-        for key in hosts
-            .iter()
-            .filter_map(|(_, host)| host.sample_key.as_ref())
-        {
-            adopt_sample_key(kind, migration, key);
+        let mut factory_panic = None;
+        for key in hosts.iter().filter_map(|it| it.1.sample_key.as_ref()) {
+            factory_panic = adopt_sample_key(kind, migration, key).err();
         }
         let mut own = MigratedKind {
             name: name.to_owned(),
             similar: Vec::new(),
-            fields: MigratedFields {
-                types: migration.types().map(TypeShape::of).collect(),
-                names: migration.names.get().cloned(),
-            },
+            fields: migration.describe(),
+            uncompared: Vec::new(),
             earlier: Vec::new(),
             has_removed_field: false,
             sample_key: None,
@@ -85,9 +98,10 @@ impl GrainsBuilder {
         let mut may_have_run = false;
         for fields in current.chain(earlier) {
             may_have_run |= own.fields.may_equal(fields);
-            if *fields == own.fields {
+            let is_noted = own.earlier.iter().any(|it| it.is_known_to_equal(fields));
+            if own.fields.is_known_to_equal(fields) {
                 has_run = true;
-            } else if own.earlier.len() < EARLIER_RELEASES && !own.earlier.contains(fields) {
+            } else if own.earlier.len() < EARLIER_RELEASES && !is_noted {
                 own.earlier.push(fields.clone());
             }
         }
@@ -101,7 +115,17 @@ impl GrainsBuilder {
             }
         });
 
-        if has_run || self.accepted.contains(name) {
+        let is_accepted = self.accepted.contains(name);
+        if !is_accepted {
+            own.uncompared = uncompared_programs(&own.fields, &hosts, has_run);
+        }
+        for (node, host) in &hosts {
+            if host.uncompared.contains(&own.fields.program) {
+                migration.successors.add(*node);
+            }
+        }
+
+        if has_run || is_accepted {
             return Ok(own);
         }
         for (node, host) in hosts {
@@ -109,6 +133,14 @@ impl GrainsBuilder {
             let mut problem = own.fields.problem_matching(&host.fields);
             if problem.is_none() && !may_have_run {
                 problem = own.fields.problem_reading(&host.fields);
+            }
+            if own.fields.names.is_none()
+                && let Some(panic) = &factory_panic
+            {
+                problem = Some(format!(
+                    "its factory, which the start calls to learn the names of the migrated fields, has \
+                     failed ({panic}); name each of them with `migrate_as`"
+                ));
             }
             if let Some(problem) = problem {
                 return Err(GrainsError::MigratedType {
@@ -127,7 +159,7 @@ impl GrainsBuilder {
             if let Some(migration) = &kind.migration
                 && let Some(sample) = kind.sample
             {
-                // An activation reports a panic.
+                // An activation reports a panic, and so does the comparison with a running host.
                 let checked = panic::catch(|| {
                     let mut grain = sample();
                     migration.learn_names(&mut *grain);
@@ -200,26 +232,84 @@ impl Service {
     pub(super) fn describe_migrated_types(&self) -> Response {
         let mut kinds = self.coordinator().hosting.migrated.clone();
         for described in &mut kinds {
-            if let Some(host) = self.hosts.get(&KindId::of(&described.name))
-                && let Some(kind) = &host.kind
-                && let Some(migration) = &kind.migration
-            {
-                described.fields.names = migration.names.get().cloned();
+            let id = KindId::of(&described.name);
+            if let Some((_, migration)) = self.migrating_kind(id) {
                 described.sample_key = migration.sample_key.get().cloned();
+                // The first grain has left its key, but its factory may not have returned yet.
+                if let Some(key) = &described.sample_key {
+                    self.learn_migrated_names(id, key);
+                }
+                described.fields = migration.describe();
             }
         }
         Response::MigratedTypes(kinds)
     }
+
+    pub(super) fn add_successor(&self, node: NodeId, kinds: &[KindId]) {
+        for (_, migration) in kinds.iter().filter_map(|id| self.migrating_kind(*id)) {
+            migration.successors.add(node);
+        }
+    }
+
+    /// If the factory panics, the names stay unknown, which the requester sees.
+    pub(super) fn learn_migrated_names(&self, id: KindId, key: &[u8]) {
+        if let Some((kind, migration)) = self.migrating_kind(id) {
+            drop(adopt_sample_key(kind, migration, key));
+        }
+    }
+
+    fn migrating_kind(&self, id: KindId) -> Option<(&Registration, &Migration)> {
+        let kind = self.hosts.get(&id)?.kind.as_deref()?;
+        Some((kind, kind.migration.as_ref()?))
+    }
 }
 
-/// Gives a host that has not run a grain of a kind the names of another host with the same types. The outcome would
+/// Returns the running programs that `own` replaces, although the names of their fields or of its own are unknown.
+fn uncompared_programs(
+    own: &MigratedFields,
+    hosts: &[&(NodeId, MigratedKind)],
+    has_run: bool,
+) -> Vec<ProgramId> {
+    let hosts = hosts.iter().map(|(_, host)| host);
+    // The first node of a program decides. Otherwise, two programs could each wait for the other.
+    let mut programs = match hosts.clone().find(|it| it.fields.program == own.program) {
+        Some(same) => same.uncompared.clone(),
+        None if has_run => Vec::new(),
+        None => (hosts.clone())
+            .filter(|host| own.names.is_none() || host.fields.names.is_none())
+            .map(|host| host.fields.program)
+            .collect(),
+    };
+    programs.retain(|program| hosts.clone().any(|it| it.fields.program == *program));
+    programs.sort_unstable();
+    programs.dedup();
+    programs
+}
+
+/// Returns the kinds for which this node is a successor of `node`.
+fn uncompared_kinds(
+    own: &[MigratedKind],
+    running: &[(NodeId, MigratedKind)],
+    node: NodeId,
+) -> Vec<KindId> {
+    let is_replaced = |kind: &MigratedKind| {
+        own.iter()
+            .any(|it| it.name == kind.name && it.uncompared.contains(&kind.fields.program))
+    };
+    let replaced = running
+        .iter()
+        .filter(|it| it.0 == node && is_replaced(&it.1));
+    replaced.map(|(_, kind)| KindId::of(&kind.name)).collect()
+}
+
+/// Gives a host that has not run a grain of a kind the names of another host with the same program. The outcome would
 /// otherwise depend on where the grains were placed.
 fn share_names(running: &mut [(NodeId, MigratedKind)]) {
     let mut named: Vec<_> = running.iter().map(|(_, kind)| kind.clone()).collect();
     named.retain(|kind| kind.fields.names.is_some());
     for (_, kind) in running {
         let is_same =
-            |it: &&MigratedKind| it.name == kind.name && it.fields.types == kind.fields.types;
+            |it: &&MigratedKind| it.name == kind.name && it.fields.program == kind.fields.program;
         if kind.fields.names.is_none()
             && let Some(other) = named.iter().find(is_same)
         {
@@ -229,21 +319,30 @@ fn share_names(running: &mut [(NodeId, MigratedKind)]) {
 }
 
 /// Keeps a running host's key if the kind can decode it, and calls the factory with it if the names are still unknown.
-fn adopt_sample_key(kind: &Registration, migration: &Migration, key: &[u8]) {
+pub(super) fn adopt_sample_key(
+    kind: &Registration,
+    migration: &Migration,
+    key: &[u8],
+) -> Result<(), Failure> {
     let adopted = panic::catch(|| {
         if let Ok(decoded) = (kind.vtable.decode_key)(key) {
-            if migration.names.get().is_none() {
+            if migration.describe().names.is_none() {
                 migration.learn_names(&mut *(kind.factory)(decoded.value()));
             }
             migration.sample_key.get_or_init(|| key.to_vec());
         }
     });
-    // An activation reports a panic.
-    adopted.unwrap_or_else(panic::discard);
+    adopted.map_err(Failure::from_panic)
 }
 
 impl MigratedFields {
-    /// Like `==`, but unknown names equal any others.
+    /// Unknown names are known to be the same in the same program.
+    fn is_known_to_equal(&self, other: &Self) -> bool {
+        let has_names = self.names.is_some() && other.names.is_some();
+        self.may_equal(other) && (has_names || self.program == other.program)
+    }
+
+    /// Compares the types and the names. Unknown names equal any others.
     fn may_equal(&self, other: &Self) -> bool {
         self.types == other.types
             && (self.names == other.names || self.names.is_none() || other.names.is_none())
@@ -270,7 +369,7 @@ impl MigratedFields {
     }
 
     /// Reports a lost value together with a gained one, because a rename cannot be told from a replacement.
-    fn problem_matching(&self, sent: &Self) -> Option<String> {
+    pub(super) fn problem_matching(&self, sent: &Self) -> Option<String> {
         let lost = sent.names_missing_in(self);
         let gained = self.names_missing_in(sent);
         let old = lost.first()?;
@@ -286,7 +385,7 @@ impl MigratedFields {
     }
 
     /// Says why a node with these fields would fail to read, or misread, one of the fields `sent`.
-    fn problem_reading(&self, sent: &Self) -> Option<String> {
+    pub(super) fn problem_reading(&self, sent: &Self) -> Option<String> {
         let (Some(_), Some(names)) = (&self.names, &sent.names) else {
             return problem_reading_in_order(&self.types, &sent.types);
         };
@@ -340,30 +439,34 @@ fn resembles(first: &MigratedKind, second: &MigratedKind) -> bool {
         || (*types == second.fields.types && types.iter().any(TypeShape::has_message))
 }
 
-async fn ask_members(cluster: &Cluster) -> Vec<(NodeId, MigratedKind)> {
-    let Some(remote) = cluster.remote() else {
-        return Vec::new();
-    };
-    let ask = |node: NodeId| {
-        let reply = remote.grain_control(node, None, &Request::MigratedTypes.encode());
-        async move {
-            let reply = time::within(REPLY_TIMEOUT, reply).await?.ok()?;
-            match Response::decode(&reply)? {
-                Response::MigratedTypes(kinds) => Some((node, kinds)),
-                _ => None,
-            }
-        }
-    };
+pub(super) async fn ask(
+    cluster: &Cluster,
+    node: NodeId,
+    request: &Request,
+) -> Result<Vec<MigratedKind>, ControlError> {
+    let remote = cluster.remote().ok_or(ControlError::Failed)?;
+    let reply = remote.grain_control(node, None, &request.encode());
+    let reply = time::within(REPLY_TIMEOUT, reply).await;
+    match Response::decode(&reply.ok_or(ControlError::Failed)??) {
+        Some(Response::MigratedTypes(kinds)) => Ok(kinds),
+        _ => Err(ControlError::Failed),
+    }
+}
+
+async fn ask_members(
+    cluster: &Cluster,
+    request: impl Fn(NodeId) -> Request,
+) -> Vec<(NodeId, MigratedKind)> {
     let mut others: Vec<_> = cluster.members().iter().map(|it| it.node).collect();
     others.retain(|node| *node != cluster.local_node());
+    let requests: Vec<_> = others.iter().map(|node| (*node, request(*node))).collect();
+    let replies = requests.iter().map(|it| ask(cluster, it.0, &it.1));
+    let replies = join_all(replies).await;
 
     let mut running = Vec::new();
-    for (node, kinds) in join_all(others.into_iter().map(ask))
-        .await
-        .into_iter()
-        .flatten()
-    {
-        running.extend(kinds.into_iter().map(|kind| (node, kind)));
+    for (node, kinds) in others.into_iter().zip(replies) {
+        running.extend(kinds.into_iter().flatten().map(|kind| (node, kind)));
     }
+    share_names(&mut running);
     running
 }

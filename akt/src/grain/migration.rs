@@ -17,6 +17,8 @@ use std::sync::OnceLock;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::field_labels::{FieldAddresses, Label, match_labels};
+use super::first_grain::Successors;
+use super::proto::{MigratedFields, ProgramId};
 use crate::wire::differences::SkippedSetField;
 use crate::wire::{
     AlignedBuffer, CodecError, EncodeError, Marking, NamedError, NamedReader, ReadBack, TypeShape,
@@ -38,6 +40,7 @@ pub(super) struct Migration {
     pub(super) names: OnceLock<Vec<String>>,
     /// The key of a grain that has run in the cluster, for which a starting node can call its own factory.
     pub(super) sample_key: OnceLock<Vec<u8>>,
+    pub(super) successors: Successors,
     /// The positions of the fields whose type another field has too, grouped by type.
     same_typed: OnceLock<Vec<Vec<usize>>>,
 }
@@ -74,7 +77,7 @@ impl Carried {
 /// A migrated field in a handoff.
 struct SentField<'a> {
     /// The ID of the program that has set the value.
-    setter: [u8; 8],
+    setter: ProgramId,
     label: Label<'a>,
     value: &'a [u8],
 }
@@ -164,12 +167,12 @@ impl Migration {
             executable: OnceLock::new(),
             names: OnceLock::new(),
             sample_key: OnceLock::new(),
+            successors: Successors::default(),
             same_typed: OnceLock::new(),
         }
     }
 
-    /// Returns an ID that changes with the executable, and with the fields that it has registered.
-    fn program(&self) -> [u8; 8] {
+    fn program(&self) -> ProgramId {
         let mut id = Xxh3::new();
         self.executable.get().hash(&mut id);
         for field in &self.fields {
@@ -180,6 +183,15 @@ impl Migration {
 
     pub(super) fn types(&self) -> impl Iterator<Item = WireType> {
         self.fields.iter().map(|field| field.ty)
+    }
+
+    pub(super) fn describe(&self) -> MigratedFields {
+        let declared = self.fields.iter().map(|it| it.name.map(str::to_owned));
+        MigratedFields {
+            program: self.program(),
+            types: self.types().map(TypeShape::of).collect(),
+            names: self.names.get().cloned().or_else(|| declared.collect()),
+        }
     }
 
     fn same_typed(&self) -> &[Vec<usize>] {
@@ -307,7 +319,7 @@ impl Migration {
         let mut result = Ok(());
         for (theirs, position) in sent.iter().zip(positions) {
             let Some(position) = position else {
-                // The start refuses this, unless it was accepted, is a rollback, or could not learn the names.
+                // The start refuses this, unless it was accepted or is a rollback.
                 if has_new_field && Some(theirs.setter) == sender {
                     let name = String::from_utf8_lossy(theirs.label.name);
                     let problem = format!(

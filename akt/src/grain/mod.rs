@@ -48,6 +48,7 @@ pub(crate) mod directory;
 pub(crate) mod durable;
 mod executable;
 mod field_labels;
+mod first_grain;
 mod handle;
 mod handoff;
 mod keep_alive;

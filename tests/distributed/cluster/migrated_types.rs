@@ -1,5 +1,8 @@
 //! A node that could not read the migrated fields of the running nodes fails to start.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use akt::Node;
 use akt::grain::{GrainKind, GrainsError};
 use akt::node::{NodeBuilder, NodeError};
@@ -590,27 +593,122 @@ async fn field_is_replaced_in_two_releases() {
     node.shutdown().await;
 }
 
+/// Calls `raise` on 64 grains, and returns the keys for which that has succeeded. All are on one of two nodes with a
+/// probability of 2⁻⁶³.
+async fn raise_many(node: &Node) -> Vec<u64> {
+    let mut raised = Vec::new();
+    for key in 0..64 {
+        match node.grain::<Range>(key).raise().await {
+            Ok(_) => raised.push(key),
+            Err(error) => assert!(error.to_string().contains("migrate_as(\"high\""), "{error}"),
+        }
+    }
+    raised
+}
+
+async fn join(node: NodeBuilder, seed: &Node) -> Node {
+    let node = node.seeds([seed.cluster().local_node().addr]);
+    node.start().await.unwrap()
+}
+
 #[tokio::test]
-async fn replacement_that_the_start_could_not_see_is_reported() {
-    let warnings = Warnings::capture();
+async fn names_are_compared_before_the_first_grain_if_the_start_had_no_key() {
+    type Kind = fn() -> GrainKind<Range>;
+    fn from_factory() -> GrainKind<Range> {
+        GrainKind::<Range>::new(|_| Range::default()).migrate(|range| &mut range.low)
+    }
+    let replaced: Kind = || from_factory().migrate(|range| &mut range.retries);
+    let replaced_by_default: Kind = || ranges(&["low", "retries"]);
+    let rebuilt: Kind = || from_factory().migrate(|range| &mut range.high);
+    let by_default: Kind = || ranges(&["low", "high"]);
+    let factory: Kind = ranges_from_factory;
+    for (case, old, new, is_accepted, is_refused) in [
+        ("two factories", factory, replaced, false, true),
+        ("old factory", factory, replaced_by_default, false, true),
+        ("new factory", by_default, replaced, false, true),
+        ("accepted", factory, replaced, true, false),
+        ("the same names", factory, rebuilt, false, false),
+        ("the same program", factory, factory, false, false),
+    ] {
+        let old = member("old", &[]).grain_kind(old()).start().await.unwrap();
+        let mut builder = member("new", &[]).grain_kind(new());
+        if is_accepted {
+            builder = builder.accept_schema("Range");
+        }
+        let new = join(builder, &old).await;
+
+        let raised = raise_many(&new).await;
+        assert_eq!(raised.len() < 64, is_refused, "{case}");
+        old.shutdown().await;
+        for key in 0..64 {
+            let (_, high, _) = new.grain::<Range>(key).numbers().await.unwrap();
+            let expected = u64::from(raised.contains(&key));
+            assert!(is_accepted || high == expected, "{case}: {key}");
+        }
+        new.shutdown().await;
+    }
+}
+
+#[tokio::test]
+async fn release_that_was_replaced_before_its_first_grain_can_scale_out_and_return() {
+    let old = || member("old", &[]).grain_kind(ranges_from_factory());
+    let new = || member("new", &[]).grain_kind(ranges(&["low", "retries"]));
+    let first = old().start().await.unwrap();
+    let deployed = join(new(), &first).await;
+    let scaled_out = join(old(), &first).await;
+    first.shutdown().await;
+
+    // Only the new release runs grains, so each of them has its value when the old release is gone.
+    let raised = raise_many(&deployed).await;
+    assert!((1..64).contains(&raised.len()), "{raised:?}");
+    scaled_out.shutdown().await;
+    for key in raised {
+        assert_eq!(deployed.grain::<Range>(key).numbers().await, Ok((0, 1, 0)));
+    }
+
+    let rolled_back = replace(deployed, old()).await;
+    assert_eq!(raise_many(&rolled_back).await.len(), 64);
+    rolled_back.shutdown().await;
+}
+
+#[tokio::test]
+async fn canceled_deploy_does_not_hold_up_the_first_grain() {
     let old = member("old", &[]).grain_kind(ranges_from_factory());
     let old = old.start().await.unwrap();
-    let new = member("new", &[old.cluster().local_node().addr]);
-    let new = new.grain_kind(ranges(&["low", "retries"]));
-    let new = new.start().await.unwrap();
-
-    // All of these keys are on one node with a probability of 2⁻⁶³.
-    let keys = 0..64;
-    for key in keys.clone() {
-        assert_eq!(old.grain::<Range>(key).raise().await, Ok(1));
-    }
+    let new = member("new", &[]).grain_kind(ranges(&["low", "retries"]));
+    join(new, &old).await.shutdown().await;
+    assert_eq!(raise_many(&old).await.len(), 64);
     old.shutdown().await;
-    for key in keys {
-        assert_eq!(new.grain::<Range>(key).retries().await, Ok(0));
+}
+
+#[tokio::test]
+async fn factory_that_panics_at_the_start_needs_declared_names_in_a_new_release() {
+    // The factory needs something that the program sets up after the start.
+    let late = |is_ready: &Arc<AtomicBool>| {
+        let is_ready = Arc::clone(is_ready);
+        GrainKind::<Range>::new(move |_| {
+            assert!(is_ready.load(Ordering::Relaxed), "not ready");
+            Range::default()
+        })
+    };
+    let first = |is_ready: &Arc<AtomicBool>| late(is_ready).migrate(|range| &mut range.high);
+    let old = member("old", &[]).grain_kind(first(&Arc::new(AtomicBool::new(true))));
+    let old = old.start().await.unwrap();
+    assert_eq!(old.grain::<Range>(1).raise().await, Ok(1));
+
+    let never = Arc::default();
+    let same = member("same", &[]).grain_kind(first(&never));
+    let other = late(&never).migrate(|range| &mut range.retries);
+    assert_refused(member("other", &[]).grain_kind(other), &old, "not ready").await;
+    let declared = late(&never).migrate_as("retries", |range| &mut range.retries);
+    let declared = member("declared", &[]).grain_kind(declared);
+    assert_refused(declared, &old, "`high` and gained `retries`").await;
+
+    let kept = late(&never).migrate_as("high", |range| &mut range.retries);
+    let kept = join(member("kept", &[]).grain_kind(kept), &old).await;
+    for node in [join(same, &old).await, kept, old] {
+        node.shutdown().await;
     }
-    let logged = warnings.take();
-    assert!(logged.contains("has no field in this release"), "{logged}");
-    new.shutdown().await;
 }
 
 #[grain(key = u64, name = "Parts")]

@@ -446,6 +446,11 @@ impl Entry {
         current.map(|it| it.state.clone())
     }
 
+    /// Returns `true` if the next activation gets no migrated fields.
+    pub(in crate::grain) fn is_new(&self) -> bool {
+        self.state().is_none_or(|state| state.fields.is_none())
+    }
+
     pub(in crate::grain) fn take_state(&self) -> Option<MigratingState> {
         let waiting = self.state.get()?.lock().waiting.take()?;
         (waiting.generation == self.fence.generation()).then_some(waiting.state)

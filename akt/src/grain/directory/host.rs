@@ -227,6 +227,14 @@ impl Host {
     ) -> Result<Live, Fault> {
         let generation = self.router.coordinator.admit(entry, claimed);
         let mut generation = generation.ok_or(Fault::Held)?;
+        // A grain that has moved here has values already, which a refusal would lose.
+        if let Some(migration) = self.kind.as_ref().and_then(|kind| kind.migration.as_ref())
+            && !migration.admits_new_grain(|| entry.key_bytes())
+            && entry.is_new()
+        {
+            return Err(Fault::Held);
+        }
+
         let mut grant = None;
         if self.is_strict() {
             let sessions = &self.router.coordinator.sessions;

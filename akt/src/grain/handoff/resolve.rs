@@ -8,6 +8,7 @@ use crate::base::{limits, time};
 use crate::cluster::control::{Shard, ShardLock};
 use crate::dispatch::task;
 use crate::grain::directory::entry::Entry;
+use crate::grain::first_grain::compare_with_successors;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View};
 use crate::grain::proto::{Request, Response};
@@ -113,6 +114,18 @@ async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<Entry
     if activate(None) {
         return true;
     }
+    if entry.is_new()
+        && let Some(kind) = entry.host.upgrade().and_then(|host| host.kind.clone())
+        && kind.migration.is_some()
+    {
+        let key = entry.key_bytes();
+        let compared = Box::pin(compare_with_successors(&coordinator.cluster, &kind, &key));
+        if let Err(fault) = compared.await {
+            entry.reject(&fault);
+            return true;
+        }
+    }
+
     let is_locked = || (entry.shard_lock().lock().as_deref()).is_some_and(ShardLock::admits_grain);
     if entry.is_strict() && !is_locked() {
         let shard = Shard::containing(entry.kind(), entry.hash());

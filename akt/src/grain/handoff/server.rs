@@ -62,6 +62,14 @@ pub(in crate::grain) fn serve(service: Arc<Service>, from: NodeId, call: Inbound
         }
         Request::Store => respond(call, &service.describe_store()),
         Request::MigratedTypes => respond(call, &service.describe_migrated_types()),
+        Request::MigratedTypesForSuccessor { kinds } => {
+            service.add_successor(from, &kinds);
+            respond(call, &service.describe_migrated_types());
+        }
+        Request::MigratedTypesForKey { kind, key } => {
+            service.learn_migrated_names(kind, &key);
+            respond(call, &service.describe_migrated_types());
+        }
         // These two are handled without a task, to keep their order with the sender's calls.
         Request::Stop { kind, key, how } => {
             stop(&service, from, kind, &key, StopKind::from_code(how));

@@ -67,6 +67,10 @@ pub(in crate::grain) enum Request {
     Store,
     /// Asks for the types of the fields that the node's grains carry along when they move.
     MigratedTypes,
+    /// The same, after the receiver has noted the sender as its [successor](crate::grain::first_grain) for these kinds.
+    MigratedTypesForSuccessor { kinds: Vec<KindId> },
+    /// The same, after the receiver has called a kind's factory with this key, if it needs one to learn the names.
+    MigratedTypesForKey { kind: KindId, key: Vec<u8> },
     /// Gives a grain's new owner the subscriptions to its broadcasts that are to be resumed there.
     Subscribers {
         digest: u64,
@@ -108,15 +112,21 @@ pub(in crate::grain) struct MigratedKind {
     pub(in crate::grain) fields: MigratedFields,
     /// The fields in the other releases that had run in the cluster when the node started, newest first.
     pub(in crate::grain) earlier: Vec<MigratedFields>,
+    /// The programs that this one has replaced without comparing the names of their fields.
+    pub(in crate::grain) uncompared: Vec<ProgramId>,
     /// The release that this one has replaced migrated a field that this one does not.
     pub(in crate::grain) has_removed_field: bool,
     /// The key of a grain that has run in the cluster.
     pub(in crate::grain) sample_key: Option<Vec<u8>>,
 }
 
+/// Changes with the executable, and with the migrated fields that it has registered for a kind.
+pub(in crate::grain) type ProgramId = [u8; 8];
+
 /// The values that one release of a kind migrates, in the order of their registration.
 #[derive(Debug, Clone, PartialEq, Eq, Archive, Serialize, Deserialize)]
 pub(in crate::grain) struct MigratedFields {
+    pub(in crate::grain) program: ProgramId,
     pub(in crate::grain) types: Vec<TypeShape>,
     /// `None` if the kind has a factory, and the node has had no key to call it with.
     pub(in crate::grain) names: Option<Vec<String>>,

@@ -8,7 +8,8 @@ mod tests;
 
 pub(super) use layout::Layout;
 pub(super) use message::{
-    MigratedFields, MigratedKind, Request, Response, Status, Timer, TimerCall, TimerContext,
+    MigratedFields, MigratedKind, ProgramId, Request, Response, Status, Timer, TimerCall,
+    TimerContext,
 };
 #[cfg(feature = "persistence")]
 pub(super) use roster::Promise;

@@ -1,0 +1,111 @@
+//! Compares the names of [migrated](super::GrainKind::migrate) fields that a [start](super::migrated_types) could not.
+//!
+//! A factory shows the names only for a key, and there is none until a grain has run. Until then, there is also no value
+//! to lose. So a node of a new release starts, and notes itself as a *successor* on the hosts of the release that it
+//! replaces. Such a host compares the names before it runs its first grain, and runs none that a successor would lose.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use parking_lot::Mutex;
+
+use super::Registration;
+use super::migrated_types::{adopt_sample_key, ask};
+use super::migration::Migration;
+use super::proto::Request;
+use crate::actor::SendFault;
+use crate::base::join::join_all;
+use crate::cluster::Cluster;
+use crate::remote::{ControlError, NodeId};
+
+/// The nodes that a kind's first grain on this node waits for.
+#[derive(Default)]
+pub(super) struct Successors {
+    /// Set under the lock of `waiting`, so a successor is either noted in time, or is sent the grain's key.
+    has_run_grain: AtomicBool,
+    waiting: Mutex<Vec<NodeId>>,
+}
+
+impl Successors {
+    pub(super) fn add(&self, node: NodeId) {
+        let mut waiting = self.waiting.lock();
+        if !self.has_run_grain.load(Ordering::Relaxed) && !waiting.contains(&node) {
+            waiting.push(node);
+        }
+    }
+
+    fn remove(&self, node: NodeId) {
+        self.waiting.lock().retain(|it| *it != node);
+    }
+}
+
+impl Migration {
+    /// Returns `false` if a new grain must wait for [`compare_with_successors`].
+    pub(super) fn admits_new_grain(&self, key: impl FnOnce() -> Vec<u8>) -> bool {
+        let successors = &self.successors;
+        if successors.has_run_grain.load(Ordering::Relaxed) {
+            return true;
+        }
+
+        let waiting = successors.waiting.lock();
+        if waiting.is_empty() {
+            self.sample_key.get_or_init(key);
+            successors.has_run_grain.store(true, Ordering::Relaxed);
+        }
+        waiting.is_empty()
+    }
+}
+
+/// Forgets each successor that keeps the values of the grain `key`, or is gone. One that is still starting remains.
+///
+/// # Errors
+/// Fails if a successor would lose a value. It then remains, since it may be replaced by one that does not.
+pub(super) async fn compare_with_successors(
+    cluster: &Cluster,
+    kind: &Registration,
+    key: &[u8],
+) -> Result<(), SendFault> {
+    let Some(migration) = &kind.migration else {
+        return Ok(());
+    };
+    let nodes = migration.successors.waiting.lock().clone();
+    if nodes.is_empty() {
+        return Ok(());
+    }
+
+    let refusal = |why: String| SendFault::GrainNotStarted(why.into());
+    adopt_sample_key(kind, migration, key).map_err(|panic| refusal(panic.to_string()))?;
+    let own = migration.describe();
+    let name = kind.name();
+    let request = Request::MigratedTypesForKey {
+        kind: name.kind_id(),
+        key: key.to_vec(),
+    };
+    let replies = join_all(nodes.iter().map(|node| ask(cluster, *node, &request))).await;
+
+    for (node, reply) in nodes.into_iter().zip(replies) {
+        let is_member = || cluster.members().iter().any(|it| it.node == node);
+        match reply {
+            Ok(kinds) => {
+                let theirs = kinds.iter().find(|it| it.name == name.text);
+                let problem = theirs.and_then(|it| match it.fields.names {
+                    Some(_) => (it.fields.problem_matching(&own))
+                        .or_else(|| it.fields.problem_reading(&own)),
+                    None => Some("it cannot create a grain with this key".to_owned()),
+                });
+                if let Some(problem) = problem {
+                    let host = node.addr;
+                    return Err(refusal(format!(
+                        "this release runs no `{}`, because the next one, on {host}, would lose its state: \
+                         {problem} (calls succeed again when only one of the releases runs)",
+                        name.text
+                    )));
+                }
+            }
+            Err(ControlError::NoService) => continue,
+            Err(ControlError::Failed | ControlError::TooLarge) if is_member() => continue,
+            Err(ControlError::Failed | ControlError::TooLarge | ControlError::Replaced) => {}
+        }
+        migration.successors.remove(node);
+    }
+    Ok(())
+}
