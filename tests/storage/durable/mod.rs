@@ -33,6 +33,7 @@ mod gate;
 mod growth;
 mod handler_errors;
 mod hang_ups;
+mod held_tells;
 mod identity;
 mod index_queries;
 mod index_stores;

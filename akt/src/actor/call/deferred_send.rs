@@ -39,6 +39,8 @@ pub(crate) trait PendingSend: Send {
     fn send(&mut self) -> BoxFuture<'_, Result<Option<Callee>, SendFault>>;
 
     fn recipient(&self) -> ActorPath;
+
+    fn is_ask(&self) -> bool;
 }
 
 struct Pending<P> {
@@ -90,10 +92,14 @@ impl<P: Protocol + Send> PendingSend for Pending<P> {
     fn recipient(&self) -> ActorPath {
         self.target.path()
     }
+
+    fn is_ask(&self) -> bool {
+        self.message.as_ref().is_some_and(P::is_ask)
+    }
 }
 
 /// Drops `message`, whose reply then reports `fault`.
-pub(in crate::actor) fn refuse(fault: SendFault, message: Box<dyn Send + '_>) -> SendFault {
+fn refuse(fault: SendFault, message: Box<dyn Send + '_>) -> SendFault {
     refused(fault.clone().into(), || drop(message));
     fault
 }

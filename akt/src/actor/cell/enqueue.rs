@@ -4,12 +4,14 @@
 //! dropped when nothing is locked or partly written, so its destructor may panic.
 
 use std::any::Any;
+use std::time::Duration;
 
 use super::Base;
 use super::message::AnyMessage;
 use crate::actor::cell::current;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{AskFault, SendFault};
+use crate::actor::mailbox::insistence::{Insistence, exceeds_capacity, unless_exceeding};
 use crate::actor::mailbox::kind::Overflow;
 use crate::actor::mailbox::locked::{LockedMailbox, Offered};
 use crate::actor::mailbox::policy::MailboxPolicy;
@@ -18,6 +20,9 @@ use crate::actor::refs::any::Counted;
 use crate::actor::remoting::loopback::RoundTripResult;
 use crate::actor::remoting::transport::{InboundCall, WhenFull};
 use crate::actor::reply::refused;
+use crate::base::time;
+
+const LONGEST_OFFER_DELAY: Duration = Duration::from_millis(100);
 
 /// The methods that take a `dyn Any` expect an `Option` of the cell's protocol, and leave a
 /// rejected message in it.
@@ -38,7 +43,12 @@ impl Counted {
     pub(crate) async fn send(&self, message: &mut (dyn Any + Send)) -> Result<(), SendFault> {
         let bound = self.base().bound.as_deref();
         let Some(bound) = bound.filter(|bound| bound.overflow() == Overflow::Backpressure) else {
-            return self.offer(message);
+            return match self.offer(message) {
+                Err(SendFault::MailboxFull) if Insistence::current() >= Insistence::Waits => {
+                    Box::pin(self.offer_again(message)).await
+                }
+                sent => sent,
+            };
         };
         let message = self.erase(message);
         if !self.round_trip(bound, message)? {
@@ -51,6 +61,24 @@ impl Counted {
         message.inherit_context(self.base().vtable().checks_caller);
         self.push(message)
             .inspect_err(|_| drop(message.take_context()))
+    }
+
+    /// Repeats an offer until the mailbox has capacity. Such a mailbox has no queue of senders that it could wake.
+    async fn offer_again(&self, message: &mut (dyn Any + Send)) -> Result<(), SendFault> {
+        let side = self.base().bound.as_deref().and_then(MailboxPolicy::side);
+        // The program's own mailbox may reject a message for its contents, and would then do so forever.
+        if side.is_some_and(LockedMailbox::is_custom) {
+            return Err(SendFault::MailboxFull);
+        }
+
+        let mut delay = Duration::from_millis(1);
+        loop {
+            unless_exceeding(time::sleep(delay)).await;
+            match self.offer(message) {
+                Err(SendFault::MailboxFull) => delay = LONGEST_OFFER_DELAY.min(delay * 2),
+                sent => return sent,
+            }
+        }
     }
 
     /// Enqueues a message that another actor had accepted, ignoring the capacity.
@@ -151,6 +179,10 @@ impl Counted {
             Err(SendFault::MailboxFull) if bound.overflow() == Overflow::DropNewest => {
                 self.base().throw_away(message, true);
                 Ok(())
+            }
+            Err(SendFault::MailboxFull) if exceeds_capacity() => {
+                bound.take_or_owe();
+                self.push(message)
             }
             Err(fault) => Err(fault),
         }

@@ -12,6 +12,7 @@ use slab::Slab;
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::cell::services::Services;
 use crate::actor::mailbox::custom::{Arguments, MessageInfo};
+use crate::actor::mailbox::insistence::exceeds_capacity;
 use crate::actor::mailbox::kind::{MailboxKind, Overflow};
 use crate::actor::mailbox::order::{CustomOrder, Placed};
 use crate::actor::mailbox::preview::{Preview, preview};
@@ -133,7 +134,10 @@ impl LockedMailbox {
         if inner.sealed {
             return Offered::Closed;
         }
-        let capacity = sender.map_or(usize::MAX, |_| inner.capacity);
+        let capacity = match sender {
+            Some(_) if !exceeds_capacity() => inner.capacity,
+            _ => usize::MAX,
+        };
         let passes = usize::from(passes(message));
         let mut thrown = None;
         let state = &mut *inner;
@@ -186,6 +190,10 @@ impl LockedMailbox {
         }
         drop(inner);
         thrown.map_or(Offered::In, Offered::InsteadOf)
+    }
+
+    pub(crate) fn is_custom(&self) -> bool {
+        self.is_custom
     }
 
     /// Enqueues a signal, unless the actor has terminated. `me` is the actor's own ID.

@@ -1,6 +1,5 @@
 //! The state of non-default mailboxes: capacity permits or a locked queue.
 
-use std::cell::Cell;
 use std::fmt;
 use std::future::poll_fn;
 use std::pin::pin;
@@ -11,30 +10,12 @@ use tokio::sync::{Semaphore, TryAcquireError};
 
 use crate::actor::cell::message::AnyMessage;
 use crate::actor::error::SendFault;
+use crate::actor::mailbox::insistence::exceeds_capacity;
 use crate::actor::mailbox::kind::{MailboxKind, Overflow};
 use crate::actor::mailbox::locked::LockedMailbox;
 use crate::actor::remoting::loopback::RoundTrip;
 use crate::base::sync::{AtomicBool, AtomicUsize, Ordering};
 use crate::dispatch::{self, in_line};
-
-thread_local! {
-    /// References of any kind, some of them the user's, stand between a sender and the mailbox that it waits for.
-    static EXCEEDS_CAPACITY: Cell<bool> = const { Cell::new(false) };
-}
-
-/// Makes a send that `poll` polls enter its mailbox, instead of waiting for capacity there.
-pub(in crate::actor) fn exceeding_capacity<R>(poll: impl FnOnce() -> R) -> R {
-    struct Restore(bool);
-
-    impl Drop for Restore {
-        fn drop(&mut self) {
-            EXCEEDS_CAPACITY.set(self.0);
-        }
-    }
-
-    let _restore = Restore(EXCEEDS_CAPACITY.replace(true));
-    poll()
-}
 
 /// The capacity permits of a mailbox.
 ///
@@ -135,7 +116,7 @@ impl MailboxPolicy {
                 Poll::Ready(Ok(()))
             }
             Poll::Ready(Err(_)) => Poll::Ready(Err(SendFault::Stopped)),
-            Poll::Pending if EXCEEDS_CAPACITY.get() => {
+            Poll::Pending if exceeds_capacity() => {
                 self.take_or_owe();
                 Poll::Ready(Ok(()))
             }

@@ -4,12 +4,13 @@ use std::cell::RefCell;
 use std::future::poll_fn;
 #[cfg(feature = "cluster")]
 use std::sync::Arc;
+use std::task::Context;
 
 use futures_util::FutureExt;
 use tokio::task::unconstrained;
 
 use crate::actor::ActorPath;
-use crate::actor::call::deferred_send::{DeferredSend, refuse};
+use crate::actor::call::deferred_send::DeferredSend;
 use crate::actor::call::message_context::MessageContext;
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::current::{self, Sender};
@@ -17,7 +18,7 @@ use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::SendFault;
 #[cfg(feature = "cluster")]
 use crate::actor::grant::{self, Grant, Inherited};
-use crate::actor::mailbox::policy::exceeding_capacity;
+use crate::actor::mailbox::insistence::Insistence;
 use crate::base::limits::{DURABLE_SEND_EXCESS, DURABLE_SEND_TIMEOUT};
 use crate::base::time;
 
@@ -129,37 +130,40 @@ impl HeldSend {
 
     /// The sender has been told that the message is accepted, so even a tell waits for capacity.
     ///
-    /// The wait has a limit, because the recipient may itself be waiting for the sender. The message then exceeds the
-    /// capacity of a mailbox on this node. It fails only if it has not reached its mailbox.
+    /// The recipient may itself be waiting for the sender, so after a time the message exceeds the capacity of its
+    /// mailbox. It waits without a limit for what does not depend on a handler, such as the link to another node.
     pub(crate) async fn send(mut self) -> Result<(), DeadLetter> {
         let stuck = take_stuck(&|| self.send.0.recipient());
+        // A request's sender learns of a refusal from the reply.
+        let first = if self.send.0.is_ask() {
+            Insistence::None
+        } else {
+            Insistence::Waits
+        };
         let circumstances = &self.circumstances;
         let mut sending = self.send.0.send();
-        let mut polling = poll_fn(|cx| circumstances.enter(|| sending.poll_unpin(cx)));
+        let mut poll = |insistence: Insistence, cx: &mut Context<'_>| {
+            insistence.apply(|| circumstances.enter(|| sending.poll_unpin(cx)))
+        };
+        let waiting = poll_fn(|cx| poll(first, cx));
         let in_time = match stuck {
-            Some(_) => unconstrained(&mut polling).now_or_never(),
-            None => time::within(DURABLE_SEND_TIMEOUT, &mut polling).await,
+            Some(_) => unconstrained(waiting).now_or_never(),
+            None => time::within(DURABLE_SEND_TIMEOUT, waiting).await,
         };
-        if let Some(sent) = in_time {
-            drop(sending);
-            return sent.map(drop).map_err(|fault| self.dead_letter(&fault));
-        }
+        let has_exceeded = in_time.is_none();
+        let sent = match in_time {
+            Some(sent) => sent,
+            None => poll_fn(|cx| poll(Insistence::Exceeds, cx)).await,
+        };
+        drop(sending);
 
-        let mut excess = stuck.map_or(0, |stuck| stuck.excess);
-        let sent = match exceeding_capacity(|| unconstrained(polling).now_or_never()) {
-            Some(sent) => {
-                drop(sending);
-                excess += 1;
-                sent.map(drop)
-            }
-            None => Err(refuse(SendFault::MailboxFull, Box::new(sending))),
-        };
-        // The next message waits again, so that the mailbox cannot grow at the sender's pace.
-        if excess < DURABLE_SEND_EXCESS {
+        // At the limit, the next message waits again, so that the mailbox cannot grow at the sender's pace.
+        let excess = stuck.map_or(0, |stuck| stuck.excess) + 1;
+        if has_exceeded && excess < DURABLE_SEND_EXCESS {
             let recipient = self.send.0.recipient();
             let _ = STUCK.try_with(|stuck| stuck.borrow_mut().push(Stuck { recipient, excess }));
         }
-        sent.map_err(|fault| self.dead_letter(&fault))
+        sent.map(drop).map_err(|fault| self.dead_letter(&fault))
     }
 
     fn dead_letter(&self, fault: &SendFault) -> DeadLetter {

@@ -4,9 +4,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use crate::actor::SendFault;
 use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::cell::message::AnyMessage;
+use crate::actor::{SendFault, exceeds_capacity, unless_exceeding};
 use crate::base::limits;
 use crate::grain::directory::activation::{Fault, Parcel};
 use crate::grain::directory::admission::{Entrance, attach};
@@ -82,8 +82,9 @@ impl Host {
         entrance: Entrance,
     ) -> Result<(), Returned> {
         // Remote calls cannot be returned to their senders, so they need the larger buffer.
+        let may_wait = !entry.is_moving.load(Ordering::Relaxed) && !exceeds_capacity();
         let capacity = match parcel {
-            Parcel::Message(_) if !entry.is_moving.load(Ordering::Relaxed) => limits::GRAIN_WAITING,
+            Parcel::Message(_) if may_wait => limits::GRAIN_WAITING,
             _ => limits::GRAIN_HANDOFF_WAITING,
         };
         let mut is_queued = false;
@@ -138,7 +139,7 @@ impl Host {
             });
         }
         if !entry.slot.has_capacity(limits::GRAIN_WAITING) {
-            changed.await;
+            unless_exceeding(changed).await;
         }
         Err(SendFault::GrainMoving)
     }

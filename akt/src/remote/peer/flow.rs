@@ -13,7 +13,7 @@ use futures_util::future::Shared;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
-use crate::actor::SendFault;
+use crate::actor::{SendFault, exceeds_capacity, unless_exceeding};
 use crate::base::limits;
 use crate::remote::peer::Peer;
 use crate::remote::proto::frame::{Header, Kind};
@@ -43,8 +43,11 @@ pub(in crate::remote) struct Flow {
 }
 
 impl Flow {
+    /// Returns `true` if the message that is being sent to `key` must wait.
     pub(in crate::remote) fn is_paused(&self, key: u64) -> bool {
-        self.has_paused.load(Ordering::Relaxed) && self.paused.lock().contains(&key)
+        self.has_paused.load(Ordering::Relaxed)
+            && self.paused.lock().contains(&key)
+            && !exceeds_capacity()
     }
 
     pub(in crate::remote) fn pause(&self, key: u64) {
@@ -79,7 +82,7 @@ impl Flow {
             if !self.is_paused(key) {
                 return;
             }
-            resumed.await;
+            unless_exceeding(resumed).await;
         }
     }
 }

@@ -20,7 +20,7 @@ use crate::actor::refs::target::{DefaultTimeout, OptionsSource, Relocatable};
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, InboundCall, MessageContext, RefTarget, SendFault, StopKind, Unsent,
-    WhenFull, WireProtocol,
+    WhenFull, WireProtocol, exceeds_capacity,
 };
 use crate::base::time;
 use crate::remote::core::Core;
@@ -103,7 +103,7 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
         let hop = self.next_hop();
         let has_capacity = match &hop {
             Some((peer, key)) => peer.admit_to(*key) != Err(SendFault::Backpressure),
-            None => Arc::strong_count(&self.overflow) == 1,
+            None => Arc::strong_count(&self.overflow) == 1 || exceeds_capacity(),
         };
         if !has_capacity {
             return Err(Unsent {
