@@ -4,12 +4,13 @@
 //! to lose. So a node of a new release starts, and notes itself as a *successor* on the hosts of the release that it
 //! replaces. Such a host compares the names before it runs its first grain, and runs none that a successor would lose.
 
+use std::any::Any;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
 use super::Registration;
-use super::migrated_types::{adopt_sample_key, ask};
+use super::migrated_types::{ask, learn_names_for_key};
 use super::migration::Migration;
 use super::proto::Request;
 use crate::actor::SendFault;
@@ -40,18 +41,27 @@ impl Successors {
 
 impl Migration {
     /// Returns `false` if a new grain must wait for [`compare_with_successors`].
-    pub(super) fn admits_new_grain(&self, key: impl FnOnce() -> Vec<u8>) -> bool {
+    pub(super) fn admits_new_grain(&self) -> bool {
+        let successors = &self.successors;
+        successors.has_run_grain.load(Ordering::Relaxed) || successors.waiting.lock().is_empty()
+    }
+
+    /// Notes a grain that the factory has created. Returns `false` if a successor has not been compared.
+    pub(super) fn note_grain(&self, grain: &mut dyn Any, key: impl FnOnce() -> Vec<u8>) -> bool {
         let successors = &self.successors;
         if successors.has_run_grain.load(Ordering::Relaxed) {
             return true;
         }
 
+        // These come first, because a successor that is no longer noted relies on them.
+        self.learn_names(grain);
+        self.sample_key.get_or_init(key);
         let waiting = successors.waiting.lock();
-        if waiting.is_empty() {
-            self.sample_key.get_or_init(key);
-            successors.has_run_grain.store(true, Ordering::Relaxed);
-        }
-        waiting.is_empty()
+        let is_compared = waiting.is_empty();
+        successors
+            .has_run_grain
+            .store(is_compared, Ordering::Relaxed);
+        is_compared
     }
 }
 
@@ -73,7 +83,7 @@ pub(super) async fn compare_with_successors(
     }
 
     let refusal = |why: String| SendFault::GrainNotStarted(why.into());
-    adopt_sample_key(kind, migration, key).map_err(|panic| refusal(panic.to_string()))?;
+    learn_names_for_key(kind, migration, key).map_err(|panic| refusal(panic.to_string()))?;
     let own = migration.describe();
     let name = kind.name();
     let request = Request::MigratedTypesForKey {

@@ -28,6 +28,9 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(2);
 /// How many earlier releases of a kind a node remembers. An older one is checked like a new one.
 const EARLIER_RELEASES: usize = 8;
 
+/// The same for programs, most of which have the fields of the one before.
+const EARLIER_PROGRAMS: usize = 64;
+
 impl GrainsBuilder {
     pub(crate) async fn check_migrated_types(mut self) -> Result<Self, GrainsError> {
         self.check_migrated_codecs()?;
@@ -79,12 +82,17 @@ impl GrainsBuilder {
         let hosts: Vec<_> = running.iter().filter(|(_, it)| it.name == name).collect();
         let mut factory_panic = None;
         for key in hosts.iter().filter_map(|it| it.1.sample_key.as_ref()) {
-            factory_panic = adopt_sample_key(kind, migration, key).err();
+            match learn_names_for_key(kind, migration, key) {
+                Ok(true) => _ = migration.sample_key.get_or_init(|| key.clone()),
+                Ok(false) => {}
+                Err(panic) => factory_panic = Some(panic),
+            }
         }
         let mut own = MigratedKind {
             name: name.to_owned(),
             similar: Vec::new(),
             fields: migration.describe(),
+            programs: Vec::new(),
             uncompared: Vec::new(),
             earlier: Vec::new(),
             has_removed_field: false,
@@ -103,6 +111,15 @@ impl GrainsBuilder {
                 has_run = true;
             } else if own.earlier.len() < EARLIER_RELEASES && !is_noted {
                 own.earlier.push(fields.clone());
+            }
+        }
+
+        let current = hosts.iter().map(|(_, host)| &host.fields.program);
+        for program in current.chain(hosts.iter().flat_map(|(_, host)| &host.programs)) {
+            // Known names decide, because the IDs of executables that cannot be read may be equal.
+            has_run |= own.fields.names.is_none() && *program == own.fields.program;
+            if own.programs.len() < EARLIER_PROGRAMS && !own.programs.contains(program) {
+                own.programs.push(*program);
             }
         }
 
@@ -232,13 +249,9 @@ impl Service {
     pub(super) fn describe_migrated_types(&self) -> Response {
         let mut kinds = self.coordinator().hosting.migrated.clone();
         for described in &mut kinds {
-            let id = KindId::of(&described.name);
-            if let Some((_, migration)) = self.migrating_kind(id) {
+            if let Some((_, migration)) = self.migrating_kind(KindId::of(&described.name)) {
+                // The key is set after the names, so a reply that has it has those too.
                 described.sample_key = migration.sample_key.get().cloned();
-                // The first grain has left its key, but its factory may not have returned yet.
-                if let Some(key) = &described.sample_key {
-                    self.learn_migrated_names(id, key);
-                }
                 described.fields = migration.describe();
             }
         }
@@ -254,7 +267,7 @@ impl Service {
     /// If the factory panics, the names stay unknown, which the requester sees.
     pub(super) fn learn_migrated_names(&self, id: KindId, key: &[u8]) {
         if let Some((kind, migration)) = self.migrating_kind(id) {
-            drop(adopt_sample_key(kind, migration, key));
+            drop(learn_names_for_key(kind, migration, key));
         }
     }
 
@@ -318,21 +331,22 @@ fn share_names(running: &mut [(NodeId, MigratedKind)]) {
     }
 }
 
-/// Keeps a running host's key if the kind can decode it, and calls the factory with it if the names are still unknown.
-pub(super) fn adopt_sample_key(
+/// Calls the factory if the names are still unknown. Returns `false` if the kind cannot decode the key.
+pub(super) fn learn_names_for_key(
     kind: &Registration,
     migration: &Migration,
     key: &[u8],
-) -> Result<(), Failure> {
-    let adopted = panic::catch(|| {
-        if let Ok(decoded) = (kind.vtable.decode_key)(key) {
-            if migration.describe().names.is_none() {
-                migration.learn_names(&mut *(kind.factory)(decoded.value()));
-            }
-            migration.sample_key.get_or_init(|| key.to_vec());
+) -> Result<bool, Failure> {
+    let learned = panic::catch(|| {
+        let Ok(decoded) = (kind.vtable.decode_key)(key) else {
+            return false;
+        };
+        if migration.describe().names.is_none() {
+            migration.learn_names(&mut *(kind.factory)(decoded.value()));
         }
+        true
     });
-    adopted.map_err(Failure::from_panic)
+    learned.map_err(Failure::from_panic)
 }
 
 impl MigratedFields {

@@ -704,10 +704,39 @@ async fn factory_that_panics_at_the_start_needs_declared_names_in_a_new_release(
     let declared = member("declared", &[]).grain_kind(declared);
     assert_refused(declared, &old, "`high` and gained `retries`").await;
 
-    let kept = late(&never).migrate_as("high", |range| &mut range.retries);
-    let kept = join(member("kept", &[]).grain_kind(kept), &old).await;
-    for node in [join(same, &old).await, kept, old] {
+    let restarted = join(same, &old).await;
+    restarted.shutdown().await;
+
+    let ready = Arc::new(AtomicBool::new(true));
+    let kept = late(&ready).migrate_as("high", |range| &mut range.retries);
+    let kept = replace(old, member("kept", &[]).grain_kind(kept)).await;
+    assert_eq!(kept.grain::<Range>(1).retries().await, Ok(1));
+    let rolled_back = member("rolled-back", &[]).grain_kind(first(&never));
+    for node in [join(rolled_back, &kept).await, kept] {
         node.shutdown().await;
+    }
+}
+
+#[tokio::test]
+async fn key_that_the_factory_refuses_is_not_the_first_grain() {
+    const BAD: u64 = 99;
+    let picky = || {
+        GrainKind::<Range>::new(|key| {
+            assert!(*key != BAD, "no such range");
+            Range::default()
+        })
+    };
+    let rebuilt = picky().migrate(|range| &mut range.high);
+    let replaced = picky().migrate(|range| &mut range.retries);
+    for (new, is_refused) in [(rebuilt, false), (replaced, true)] {
+        let old = member("old", &[]).grain_kind(picky().migrate(|range| &mut range.high));
+        let old = old.start().await.unwrap();
+        old.grain::<Range>(BAD).raise().await.unwrap_err();
+
+        let new = join(member("new", &[]).grain_kind(new), &old).await;
+        assert_eq!(raise_many(&new).await.len() < 64, is_refused);
+        old.shutdown().await;
+        new.shutdown().await;
     }
 }
 

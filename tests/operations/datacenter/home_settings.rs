@@ -12,6 +12,8 @@ use akt::persistence::store::EntityId;
 use akt::persistence::{Fault, MemoryStore, StoreErrorKind};
 use akt::prelude::*;
 use akt::wire::KeyBytes;
+use akt_tests::harness::Network;
+use futures_util::future::join_all;
 
 use crate::datacenter::fixtures::*;
 use crate::datacenter::homes::{LargeStore, Wallet, with_wallets};
@@ -382,6 +384,34 @@ async fn datacenter_that_has_never_hosted_the_kind_is_not_needed() {
     add(&us, 5).await;
     eu.shutdown().await;
     add(&us, 6).await;
+}
+
+#[tokio::test]
+async fn datacenter_that_begins_to_host_the_kind_is_compared_again() {
+    let world = World::new();
+    let eu = bare(config("eu", &world.plane).trust(["eu", "us"]));
+    let (eu, us) = pair(eu, world.us(NEW)).await;
+    assert!(!asks_eu_for_new_grain(&us).await);
+
+    let _eu = replace(eu, world.eu(OLD)).await;
+    eventually("it asks", async || asks_eu_for_new_grain(&us).await).await;
+    assert!(is_refused(&us, 5, CLAIMED).await);
+}
+
+#[tokio::test]
+async fn member_that_does_not_reply_leaves_time_for_another() {
+    let world = World::new();
+    let network = Network::default();
+    let eu = |index| relayed(world.eu(OLD), &network, index);
+    let (first, us) = pair(eu(0), relayed(world.us(NEW), &network, 2)).await;
+    let _second = join(eu(1), &first).await;
+    reaches(&us, "eu", 2).await;
+    assert!(is_refused(&us, 5, CLAIMED).await);
+
+    network.cut(0, 2);
+    // Each lookup begins with the grain's owner, so some begin with the silent member.
+    let keys: Vec<_> = (0..16).map(|_| unused_key()).collect();
+    join_all(keys.iter().map(|key| add(&us, *key))).await;
 }
 
 /// `AKT_GOLDEN=write` creates the file if it is missing. Never replace that of a released format.

@@ -229,7 +229,7 @@ impl Host {
         let mut generation = generation.ok_or(Fault::Held)?;
         // A grain that has moved here has values already, which a refusal would lose.
         if let Some(migration) = self.kind.as_ref().and_then(|kind| kind.migration.as_ref())
-            && !migration.admits_new_grain(|| entry.key_bytes())
+            && !migration.admits_new_grain()
             && entry.is_new()
         {
             return Err(Fault::Held);
@@ -323,19 +323,20 @@ impl Host {
         let created = catch(|| {
             let mut grain = (kind.factory)(entry.key.value());
             if let Some(migration) = &kind.migration {
-                migration.check_names(&mut *grain)?;
-                migration.learn_names(&mut *grain);
-                let key = || entry.bytes().as_slice().to_vec();
-                migration.sample_key.get_or_init(key);
+                let checked = migration.check_names(&mut *grain);
+                checked.map_err(|why| SendFault::GrainNotStarted(why.into()))?;
+                // A successor has appeared since `activate` looked. The next call waits for its comparison.
+                if !migration.note_grain(&mut *grain, || entry.key_bytes()) && entry.is_new() {
+                    return Err(SendFault::GrainMoving);
+                }
             }
             entry.set_carried(self.restore_fields(kind, entry, &mut *grain));
             Ok(grain)
         });
-        let created = created.unwrap_or_else(|payload| {
+        created.unwrap_or_else(|payload| {
             let failure: Failure = Failure::from_panic(payload);
-            Err(failure.to_string())
-        });
-        created.map_err(|why| SendFault::GrainNotStarted(why.into()))
+            Err(SendFault::GrainNotStarted(failure.to_string().into()))
+        })
     }
 
     /// Sets the migrated fields that have arrived. Returns what the activation must carry to its next handoff.

@@ -120,7 +120,10 @@ async fn activate_here(coordinator: &Coordinator, view: &View, entry: &Arc<Entry
     {
         let key = entry.key_bytes();
         let compared = Box::pin(compare_with_successors(&coordinator.cluster, &kind, &key));
-        if let Err(fault) = compared.await {
+        // The grain's state may have arrived meanwhile.
+        if let Err(fault) = compared.await
+            && entry.is_new()
+        {
             entry.reject(&fault);
             return true;
         }
