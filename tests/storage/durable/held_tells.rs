@@ -2,6 +2,7 @@
 
 use akt::actor::{Mailbox, MailboxEntry, MessageInfo, Overflow, PushOutcome};
 use akt::grain::Grain;
+use akt::pattern::router::Router;
 use akt::testkit::sim::Simulation;
 
 use crate::durable::fixtures::*;
@@ -60,7 +61,7 @@ impl ActorTray {
     }
 }
 
-#[grain(key = (u64, u64), name = "held_tells.Tray", mailbox = bounded(4))]
+#[grain(key = (u64, u64), name = "held_tells.Tray", mailbox = priority(4))]
 #[derive(Default)]
 struct GrainTray(Vec<u64>);
 
@@ -81,6 +82,10 @@ impl GrainTray {
 enum Recipient {
     Actor(MailboxKind),
     Grain,
+    /// The reference is decoded from a call, so it has no type of its own.
+    DecodedGrain,
+    /// A router, whose other routee has capacity.
+    Broadcast,
 }
 
 fn owns<G: Grain>(node: &Node, key: &G::Key) -> bool {
@@ -93,22 +98,37 @@ async fn deliver(node: Node, key: u64, recipient: Recipient) -> Vec<u64> {
     let send = async |tray: TrayRef| {
         // The first round fills the mailbox, so that another node has learned of that before the second.
         for end in [FIRST_TELLS, TELLS] {
-            sender.send_until(tray.clone(), end).tell().unwrap();
+            let call = sender.send_until(tray.clone(), end);
+            match recipient {
+                Recipient::DecodedGrain => call.idempotency_key(end.to_string()).tell().unwrap(),
+                _ => call.tell().unwrap(),
+            }
             pass(1).await;
         }
         pass(150).await;
     };
+    let spawn = async |mailbox| {
+        let tray = node.system().spawn(ActorTray(Vec::new(), sender.clone()));
+        tray.mailbox(mailbox).await.unwrap()
+    };
     match recipient {
         Recipient::Actor(mailbox) => {
-            let tray = node.system().spawn(ActorTray(Vec::new(), sender.clone()));
-            let tray = tray.mailbox(mailbox).await.unwrap();
+            let tray = spawn(mailbox).await;
             send(tray.clone().into()).await;
             tray.items().await.unwrap()
         }
-        Recipient::Grain => {
-            let own = (0..)
-                .map(|it| (key, it))
-                .find(|it| owns::<GrainTray>(&node, it));
+        Recipient::Broadcast => {
+            let full = spawn(MailboxKind::bounded(4)).await;
+            let router = Router::<ActorTray, _>::group(node.system());
+            let router = router.broadcast().build();
+            router.add(&full).unwrap();
+            router.add(&spawn(MailboxKind::Unbounded).await).unwrap();
+            send(router.reference().into()).await;
+            full.items().await.unwrap()
+        }
+        Recipient::Grain | Recipient::DecodedGrain => {
+            let mut keys = (0..1000).map(|it| (key, it));
+            let own = keys.find(|it| owns::<GrainTray>(&node, it));
             let tray = node.grain::<GrainTray>(own.unwrap());
             assert_eq!(tray.items().await, Ok(Vec::new()));
             send(tray.clone().into()).await;
@@ -145,9 +165,13 @@ fn tells_reach_a_full_recipient_that_waits_for_their_sender() {
         (1, bounded),
         (0, Recipient::Grain),
         (1, Recipient::Grain),
+        (0, Recipient::DecodedGrain),
+        (0, Recipient::Broadcast),
         (0, Recipient::Actor(rejecting)),
+        (1, Recipient::Actor(rejecting)),
         (0, Recipient::Actor(priority)),
         (0, Recipient::Actor(fair)),
+        (1, Recipient::Actor(fair)),
     ];
     let tasks = cases.map(|(node, recipient)| {
         let key = keys.pop().unwrap();

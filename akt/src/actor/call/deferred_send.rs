@@ -60,8 +60,8 @@ impl<P: Protocol + Send> Pending<P> {
 
 impl<P: Protocol + Send> PendingSend for Pending<P> {
     fn try_send(&mut self) -> Option<Result<(), SendFault>> {
-        // A tell would count a full mailbox as a loss.
-        if self.target.has_local_bound() {
+        // A tell would count a full mailbox as a loss, and a router would skip it.
+        if self.target.has_local_bound() || !self.target.keeps_order() {
             return None;
         }
         let message = self.take_message();

@@ -11,7 +11,9 @@ use super::message::AnyMessage;
 use crate::actor::cell::current;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{AskFault, SendFault};
-use crate::actor::mailbox::insistence::{Insistence, exceeds_capacity, unless_exceeding};
+use crate::actor::mailbox::insistence::{
+    Insistence, exceeds_capacity, is_insistent, unless_exceeding,
+};
 use crate::actor::mailbox::kind::Overflow;
 use crate::actor::mailbox::locked::{LockedMailbox, Offered};
 use crate::actor::mailbox::policy::MailboxPolicy;
@@ -44,7 +46,7 @@ impl Counted {
         let bound = self.base().bound.as_deref();
         let Some(bound) = bound.filter(|bound| bound.overflow() == Overflow::Backpressure) else {
             return match self.offer(message) {
-                Err(SendFault::MailboxFull) if Insistence::current() >= Insistence::Waits => {
+                Err(SendFault::MailboxFull) if is_insistent() && self.returns_when_full() => {
                     Box::pin(self.offer_again(message)).await
                 }
                 sent => sent,
@@ -63,14 +65,14 @@ impl Counted {
             .inspect_err(|_| drop(message.take_context()))
     }
 
+    /// Returns `false` if the mailbox is the program's own. That may reject a message for its contents, and so forever.
+    fn returns_when_full(&self) -> bool {
+        let side = self.base().bound.as_deref().and_then(MailboxPolicy::side);
+        !side.is_some_and(LockedMailbox::is_custom)
+    }
+
     /// Repeats an offer until the mailbox has capacity. Such a mailbox has no queue of senders that it could wake.
     async fn offer_again(&self, message: &mut (dyn Any + Send)) -> Result<(), SendFault> {
-        let side = self.base().bound.as_deref().and_then(MailboxPolicy::side);
-        // The program's own mailbox may reject a message for its contents, and would then do so forever.
-        if side.is_some_and(LockedMailbox::is_custom) {
-            return Err(SendFault::MailboxFull);
-        }
-
         let mut delay = Duration::from_millis(1);
         loop {
             unless_exceeding(time::sleep(delay)).await;
@@ -143,6 +145,9 @@ impl Counted {
                 return Err((SendFault::Backpressure, call));
             }
         }
+        // A mailbox that would return a committed tell applies backpressure to it instead.
+        let insists = call.is_committed && self.returns_when_full();
+        let when_full = call.when_full;
         let mut call = Some(Box::new(call));
         let mut result = Ok(());
         (base.vtable().new_message)(None, &mut |message| {
@@ -150,7 +155,15 @@ impl Counted {
             message.set_inbound(call);
             let queued = match waits {
                 Some(_) => self.push(message),
-                None => self.offer_erased(message),
+                None => match (self.offer_erased(message), when_full) {
+                    (Err(SendFault::MailboxFull), WhenFull::Report) if insists => {
+                        Err(SendFault::Backpressure)
+                    }
+                    (Err(SendFault::MailboxFull), WhenFull::Accept) if insists => {
+                        Insistence::Exceeds.apply(|| self.offer_erased(message))
+                    }
+                    (offered, _) => offered,
+                },
             };
             // If the protocol cannot return a rejected call, dropping it fails the ask.
             if let Err(fault) = queued

@@ -22,7 +22,7 @@ thread_local! {
 }
 
 impl Insistence {
-    pub(in crate::actor) fn current() -> Self {
+    fn current() -> Self {
         CURRENT.get()
     }
 
@@ -39,6 +39,11 @@ impl Insistence {
         let _restore = Restore(CURRENT.replace(self));
         poll()
     }
+}
+
+/// Returns `true` if the message that is being sent must not be dropped for lack of capacity.
+pub(crate) fn is_insistent() -> bool {
+    Insistence::current() >= Insistence::Waits
 }
 
 /// Returns `true` if the message that is being sent must not wait for its recipient.

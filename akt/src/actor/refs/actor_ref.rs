@@ -27,6 +27,7 @@ use crate::actor::cell::{Head, SystemMessage, Watcher, WeakPlace};
 use crate::actor::context::NotLocal;
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{SendFault, TellError, Unsent};
+use crate::actor::mailbox::insistence::is_insistent;
 use crate::actor::mailbox::policy::MailboxPolicy;
 use crate::actor::message::{Accepts, StopReason, Terminated};
 use crate::actor::metrics::ActorStats;
@@ -236,6 +237,10 @@ impl<P: Protocol> ActorRef<P> {
         // A linked reference must not try a tell first, which would count a full mailbox as a loss.
         if cfg!(feature = "http") && self.has_local_bound() {
             return port.deliver_waiting(message).await;
+        }
+        // Nor must a broadcast, which would skip a full routee.
+        if is_insistent() && !self.keeps_order() {
+            return Reading::suspend_around(port.deliver_waiting(message)).await;
         }
         if is_paced && let Some(caught_up) = port.pace() {
             caught_up.await;

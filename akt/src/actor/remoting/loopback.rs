@@ -5,13 +5,13 @@ use std::any::Any;
 use std::cell::RefCell;
 use std::sync::Arc;
 
-use crate::actor::WhenFull;
 use crate::actor::call::origin::Origin;
 use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::error::{AskFault, SendFault, Unsent};
 use crate::actor::remoting::codec::WireProtocol;
 use crate::actor::remoting::transport::{Encode, InboundCall, Outbound, PendingReply, ReplySink};
 use crate::actor::reply::Handover;
+use crate::actor::{WhenFull, is_insistent};
 use crate::wire::{
     AlignedBuffer, EncodeError, Encoding, Method, MethodId, Purpose, ReadBack, Wire,
 };
@@ -199,6 +199,7 @@ impl Loopback {
             origin: Origin::Unknown,
             checks_arguments: false,
             is_idempotent: self.is_idempotent,
+            is_committed: is_insistent(),
             extras: None,
         }
     }

@@ -136,6 +136,8 @@ pub struct InboundCall {
     pub(crate) checks_arguments: bool,
     /// The call was made on this node for an `idempotent` handler, so it is sent again if its reply is lost.
     pub(crate) is_idempotent: bool,
+    /// The call is a tell of a committed step, whose sender has been told that it is accepted.
+    pub(crate) is_committed: bool,
     pub(crate) extras: Option<Box<CallExtras>>,
 }
 
@@ -177,6 +179,7 @@ impl InboundCall {
             origin: Origin::Service,
             checks_arguments: false,
             is_idempotent: false,
+            is_committed: false,
             extras: None,
         };
         call.set_kind(kind);

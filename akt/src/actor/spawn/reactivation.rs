@@ -38,6 +38,7 @@ use crate::actor::cell::message::{AnyMessage, downcast, take};
 use crate::actor::cell::services::{AnyActivationSlot, AnyFactory, Handoff, HomeServices, Tally};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::error::{AskFault, SendFault, SpawnError, Unsent};
+use crate::actor::mailbox::insistence::{exceeds_capacity, unless_exceeding};
 use crate::actor::mailbox::kind::MailboxKind;
 use crate::actor::message::{StopReason, Terminated};
 use crate::actor::metrics::MetricsLevel;
@@ -176,7 +177,7 @@ impl<A: Actor> ActivationSlot<A> {
             let fault = SendFault::Stopped;
             return Err(Unsent { fault, message });
         }
-        if inner.since.len() >= self.max_waiting {
+        if inner.since.len() >= self.max_waiting && !exceeds_capacity() {
             return Err(Unsent {
                 fault: SendFault::MailboxFull,
                 message,
@@ -628,7 +629,7 @@ impl<A: Actor> SlotTarget<A> {
                 Err(unsent) if active.is_none() && unsent.fault.is_full() => unsent.message,
                 done => return done,
             };
-            freed.await;
+            unless_exceeding(freed).await;
         }
     }
 }

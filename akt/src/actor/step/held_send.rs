@@ -124,22 +124,18 @@ impl HeldSend {
 
     /// Sends the message, or returns `None` if only [`send`](Self::send) can.
     pub(crate) fn try_send(&mut self) -> Option<Result<(), DeadLetter>> {
-        let sent = self.circumstances.enter(|| self.send.0.try_send())?;
+        let insistence = self.insistence();
+        let sent = insistence.apply(|| self.circumstances.enter(|| self.send.0.try_send()))?;
         Some(sent.map_err(|fault| self.dead_letter(&fault)))
     }
 
     /// The sender has been told that the message is accepted, so even a tell waits for capacity.
     ///
     /// The recipient may itself be waiting for the sender, so after a time the message exceeds the capacity of its
-    /// mailbox. It waits without a limit for what does not depend on a handler, such as the link to another node.
+    /// mailbox. It waits without a limit for what other actors share: the link to another node, and its memory there.
     pub(crate) async fn send(mut self) -> Result<(), DeadLetter> {
         let stuck = take_stuck(&|| self.send.0.recipient());
-        // A request's sender learns of a refusal from the reply.
-        let first = if self.send.0.is_ask() {
-            Insistence::None
-        } else {
-            Insistence::Waits
-        };
+        let first = self.insistence();
         let circumstances = &self.circumstances;
         let mut sending = self.send.0.send();
         let mut poll = |insistence: Insistence, cx: &mut Context<'_>| {
@@ -164,6 +160,15 @@ impl HeldSend {
             let _ = STUCK.try_with(|stuck| stuck.borrow_mut().push(Stuck { recipient, excess }));
         }
         sent.map(drop).map_err(|fault| self.dead_letter(&fault))
+    }
+
+    /// The sender of a request learns of a refusal from the reply.
+    fn insistence(&self) -> Insistence {
+        if self.send.0.is_ask() {
+            Insistence::None
+        } else {
+            Insistence::Waits
+        }
     }
 
     fn dead_letter(&self, fault: &SendFault) -> DeadLetter {

@@ -219,7 +219,7 @@ impl<P: Protocol + Send> Target<P> {
         Ok(())
     }
 
-    /// Broadcasts a message, waiting for capacity at each routee. Used when all are full.
+    /// Broadcasts a message, waiting for capacity at each routee. Used when all are full, and for a committed tell.
     pub(super) async fn wait_for_all(&self, mut message: P) -> Result<(), Unsent<P>> {
         let routees = self.core.tables.load().routees.clone();
         let Some((last, others)) = routees.split_last() else {

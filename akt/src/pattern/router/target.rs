@@ -17,7 +17,7 @@ use crate::actor::cell::message::{AnyMessage, take};
 use crate::actor::dead_letter::{DeadLetter, DeadLetterReason};
 use crate::actor::{
     ActorPath, ActorRef, AnyRef, NotRouted, Protocol, RefTarget, SendFault, StopKind, StopReason,
-    Terminated, Unsent, Waiting, WireProtocol, inspect_message,
+    Terminated, Unsent, Waiting, WireProtocol, inspect_message, is_insistent,
 };
 use crate::base::panic::contain;
 use crate::base::time::{self, Instant};
@@ -386,6 +386,11 @@ impl<P: Protocol + Send> Target<P> {
     }
 
     async fn wait(&self, mut message: P) -> Result<(), Unsent<P>> {
+        let is_broadcast = matches!(self.core.tables.routing(), Routing::Broadcast);
+        if is_broadcast && is_insistent() && message.duplicate().is_some() {
+            return self.wait_for_all(message).await;
+        }
+
         let within = self.core.tables.routing().within();
         let deadline = within.map(|within| time::later(time::now(), within));
         let mut permit = None;

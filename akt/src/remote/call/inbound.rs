@@ -23,9 +23,10 @@ use crate::remote::call::recent_grain::RecentGrain;
 use crate::remote::compat::method_map::form_of;
 use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::{Core, UNKNOWN_METHOD};
+use crate::remote::peer::flow::Pause;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{
-    FROM_SERVICE, Frame, HAS_KIND, Header, Kind, NODE_SERVICE, frame,
+    COMMITTED, FROM_SERVICE, Frame, HAS_KIND, Header, Kind, NODE_SERVICE, frame,
 };
 use crate::remote::proto::protocols;
 use crate::remote::proto::protocols::Found;
@@ -85,8 +86,10 @@ impl Inbound {
             Kind::Cancel => self
                 .caller
                 .update(header.correlation, |status| status.canceled = Some(now())),
-            Kind::Flow if header.code == 0 => self.peer.flow.resume(header.target),
-            Kind::Flow => self.peer.flow.pause(header.target),
+            Kind::Flow => match Pause::of_code(header.code) {
+                Some(pause) => self.peer.flow.pause(header.target, pause),
+                None => self.peer.flow.resume(header.target),
+            },
             Kind::Reply | Kind::Fault | Kind::Found | Kind::Pong => self.answer(frame),
             Kind::Lookup => self.lookup(&frame),
             Kind::Stop => self.stop(&frame.header),
@@ -157,7 +160,7 @@ impl Inbound {
             method: MethodId(header.method),
             fingerprint: header.fingerprint,
             body: frame.into_body(),
-            form: form_of(header.code & !(FROM_SERVICE | HAS_KIND)),
+            form: form_of(header.code & !(FROM_SERVICE | HAS_KIND | COMMITTED)),
             hops: header.hops,
             sink: self.caller.sink(header.correlation, key),
             deadline: has_timeout.then(|| now() + Duration::from_millis(header.timeout_ms.into())),
@@ -165,6 +168,7 @@ impl Inbound {
             origin: self.origin(&header),
             checks_arguments: false,
             is_idempotent: false,
+            is_committed: header.code & COMMITTED != 0,
             extras: None,
         };
         if header.code & HAS_KIND != 0

@@ -6,7 +6,6 @@ use std::cell::Cell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::actor::WhenFull;
 use crate::actor::call::kind::CallKind;
 use crate::actor::call::origin::Origin;
 use crate::actor::call::time_budget::TimeBudget;
@@ -18,6 +17,7 @@ use crate::actor::{
     AskFault, InboundCall, MessageContext, Outbound, PendingReply, ReplySink, SendFault, Unsent,
     WireProtocol, local_only,
 };
+use crate::actor::{WhenFull, is_insistent};
 use crate::base::{limits, time};
 use crate::remote::call::deadlock::Tracked;
 use crate::remote::call::failover::{Failover, Reroute};
@@ -27,7 +27,9 @@ use crate::remote::call::throttle::CallClass;
 use crate::remote::compat::method_map::{MethodMap, form_code};
 use crate::remote::node_id::is_client;
 use crate::remote::peer::{Peer, Waiting};
-use crate::remote::proto::frame::{FROM_SERVICE, HAS_KIND, HEADER_BYTES, Header, Kind, grain_lane};
+use crate::remote::proto::frame::{
+    COMMITTED, FROM_SERVICE, HAS_KIND, HEADER_BYTES, Header, Kind, grain_lane,
+};
 use crate::wire::{AlignedBuffer, EncodeError, Encoding, KindId, Method, MethodId};
 
 /// The shortest timeout that a header can encode.
@@ -111,6 +113,7 @@ struct OutboundCall<'a> {
     repeats: bool,
     /// The origin of the call is paused instead of the call being refused.
     may_overflow: bool,
+    is_committed: bool,
     /// The remaining timeout. The receiver skips the ask once it expires.
     timeout: Duration,
     buffer: AlignedBuffer,
@@ -134,6 +137,7 @@ impl<'a> OutboundCall<'a> {
             method_map,
             repeats: false,
             may_overflow: false,
+            is_committed: is_insistent(),
             timeout,
             buffer: take_buffer(),
             context: MessageContext::current(),
@@ -190,12 +194,18 @@ impl<'a> OutboundCall<'a> {
             });
         }
         let timeout_ms = u32::try_from(self.timeout.as_millis()).unwrap_or(u32::MAX);
-        let is_from_service = self.origin == Origin::Service;
+        let mut code = form_code(form) | flags;
+        if self.origin == Origin::Service {
+            code |= FROM_SERVICE;
+        }
+        if self.is_committed {
+            code |= COMMITTED;
+        }
         let header = Header {
             method: method.0,
             fingerprint,
             timeout_ms,
-            code: form_code(form) | flags | if is_from_service { FROM_SERVICE } else { 0 },
+            code,
             ..self.target.header()
         };
         let limit = self.peer.message_limit();
@@ -387,6 +397,7 @@ fn send_serialized(
     outbound.handler = call.method;
     outbound.repeats = call.is_idempotent;
     outbound.may_overflow = call.when_full != WhenFull::Reject;
+    outbound.is_committed |= call.is_committed;
     outbound.context = call.context().or(outbound.context.take());
     outbound.origin = call.origin.clone();
     if let Some(left) = call.time_left() {

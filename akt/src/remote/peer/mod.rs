@@ -21,7 +21,7 @@ pub(super) mod backlog;
 mod barrier;
 #[cfg(feature = "cluster")]
 pub(super) mod crash;
-mod flow;
+pub(super) mod flow;
 mod flush;
 pub(super) mod table;
 

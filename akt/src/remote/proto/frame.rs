@@ -25,6 +25,8 @@ pub(crate) const HEADER_BYTES: usize = 48;
 pub(crate) const FROM_SERVICE: u32 = 1 << 31;
 /// Set in the code of a call that is not plain. Its body then starts with its kind.
 pub(crate) const HAS_KIND: u32 = 1 << 30;
+/// Set in the code of a tell that a durable step has committed. A full mailbox pauses its sender instead of rejecting it.
+pub(crate) const COMMITTED: u32 = 1 << 29;
 /// The alignment to which keys and bodies are padded.
 pub(crate) const FRAME_ALIGN: usize = 16;
 /// The offset of the correlation ID in a header.

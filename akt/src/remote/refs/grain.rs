@@ -20,7 +20,7 @@ use crate::actor::refs::target::{DefaultTimeout, OptionsSource, Relocatable};
 use crate::actor::remoting::loopback::Loopback;
 use crate::actor::{
     ActorPath, ActorRef, InboundCall, MessageContext, RefTarget, SendFault, StopKind, Unsent,
-    WhenFull, WireProtocol, exceeds_capacity,
+    WhenFull, WireProtocol, exceeds_capacity, is_insistent,
 };
 use crate::base::time;
 use crate::remote::core::Core;
@@ -129,6 +129,7 @@ impl<P: WireProtocol> RefTarget<P> for UntypedGrain<P> {
             .deadline
             .or(TimeBudget::current().map(TimeBudget::deadline));
         call.when_full = WhenFull::Report;
+        call.is_committed |= is_insistent();
         if let Some(mut call) = grains.call(core.id, self.kind, &self.key, call) {
             // A serialized call cannot be returned, so it is accepted, and the next one waits for it.
             call.when_full = WhenFull::Accept;
