@@ -118,7 +118,7 @@ async fn every_subsystem_reports_without_naming_instances() {
         assert!(!family.samples.is_empty(), "{}", family.name);
     }
     for (name, labels, at_least) in [
-        ("akt_remote_sent_bytes_total", &[][..], 1000),
+        ("akt_remote_sent_bytes_total", &[][..], 100),
         ("akt_grain_activations_total", &["Order"], 41),
         ("akt_store_load_duration_seconds", &["Order"], 41),
         ("akt_store_write_duration_seconds", &["Order"], 41),

@@ -12,6 +12,7 @@
 //! ```
 //!
 //! Every frame has a fingerprint, so checking it needs no connection state, and survives restarts and forwarding.
+//! On a stream, small calls and replies are sent in a [short form](super::short).
 
 use bytes::{Buf, Bytes};
 
@@ -36,7 +37,7 @@ const TIMEOUT_AT: usize = 40;
 /// The maximum body size of a frame that carries no message.
 const SMALL_BODY_BYTES: usize = 64 * 1024;
 
-/// The frame type. The discriminants are part of the wire format.
+/// The frame type. The discriminants are part of the wire format, and bytes from 64 on start a short frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum Kind {
@@ -172,6 +173,8 @@ pub(crate) enum FrameError {
     Body { kind: Kind, bytes: usize },
     #[error("call forwarded too many times ({0})")]
     Hops(u8),
+    #[error("a {kind:?} frame of {bytes} bytes cannot have this short header")]
+    Short { kind: Kind, bytes: usize },
 }
 
 /// The header of a frame; the fields that its kind does not use are zero.

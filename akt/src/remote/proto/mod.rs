@@ -11,5 +11,6 @@ pub(crate) mod link;
 pub(crate) mod pending;
 pub(crate) mod protocols;
 pub(crate) mod reader;
+pub(crate) mod short;
 #[cfg(test)]
 mod tests;

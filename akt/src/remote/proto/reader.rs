@@ -1,15 +1,17 @@
 //! Splits a byte stream into aligned frames.
 //!
 //! Bytes arrive in a reused buffer. Complete frames are copied out in segments of a few kilobytes,
-//! so a retained frame pins at most one segment. A frame larger than the buffer gets its own
-//! allocation, which grows with the bytes received rather than the declared length.
+//! so a retained frame pins at most one segment. That copy also restores the header and the padding
+//! of a [short frame](super::short). A frame larger than the buffer gets its own allocation, which
+//! grows with the bytes received rather than the declared length.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 
 use crate::{
-    remote::proto::frame::{Frame, FrameError, HEADER_BYTES, Header},
+    remote::proto::frame::{Frame, FrameError, Header},
+    remote::proto::short::{Layout, ShortHeaders, part},
     wire::AlignedBuffer,
 };
 
@@ -54,6 +56,9 @@ pub(crate) struct FrameReader {
     /// Parsed frames. A segment is split all at once to avoid contending on its reference count
     /// with receivers on other cores.
     ready: VecDeque<Frame>,
+    /// The offsets in the buffer of each key and body of the segment that is being cut.
+    offsets: Vec<(usize, usize)>,
+    headers: ShortHeaders,
     mode: Mode,
     /// Whether the last read completed a large frame.
     follows_large: bool,
@@ -67,6 +72,8 @@ impl FrameReader {
             start: 0,
             end: 0,
             ready: VecDeque::new(),
+            offsets: Vec::new(),
+            headers: ShortHeaders::new(),
             mode: Mode::Buffered,
             follows_large: false,
             message_limit,
@@ -159,11 +166,13 @@ impl FrameReader {
                     if self.cut_segment()? {
                         continue;
                     }
-                    let Some(header) = self.header_at(self.start)? else {
+                    let Some(layout) = self.layout_at(self.start)? else {
                         return Ok(None);
                     };
+                    let header = layout.header;
                     if self.oversized(&header) {
-                        self.mode = Mode::Skipping(header.frame_bytes());
+                        self.headers.remember(&layout);
+                        self.mode = Mode::Skipping(layout.end);
                         return Ok(Some(Read::Oversized(header)));
                     }
                     if header.frame_bytes() <= BUFFER_BYTES {
@@ -175,12 +184,10 @@ impl FrameReader {
         }
     }
 
-    fn header_at(&self, at: usize) -> Result<Option<Header>, FrameError> {
+    #[inline]
+    fn layout_at(&self, at: usize) -> Result<Option<Layout>, FrameError> {
         let arrived = self.buffer.as_slice().get(at..self.end).unwrap_or_default();
-        arrived
-            .first_chunk::<HEADER_BYTES>()
-            .map(Header::decode)
-            .transpose()
+        self.headers.peek(arrived)
     }
 
     fn oversized(&self, header: &Header) -> bool {
@@ -190,34 +197,43 @@ impl FrameReader {
     /// Splits off complete, valid frames, or returns `false` if there are none. An invalid header
     /// is reported after the frames that precede it.
     fn cut_segment(&mut self) -> Result<bool, FrameError> {
-        let mut at = self.start;
+        let mut size = 0;
         loop {
-            let header = match self.header_at(at) {
-                Ok(Some(header)) => header,
-                Ok(None) => break,
-                Err(error) if at == self.start => return Err(error),
-                Err(_) => break,
+            let at = self.start;
+            let layout = match self.layout_at(at) {
+                Ok(Some(layout)) => layout,
+                Err(error) if size == 0 => return Err(error),
+                Ok(None) | Err(_) => break,
             };
-            let next = at + header.frame_bytes();
-            let too_much = at > self.start && next - self.start > SEGMENT_BYTES;
-            if next > self.end || too_much || self.oversized(&header) {
+            let header = layout.header;
+            let too_much = size > 0 && size + header.frame_bytes() > SEGMENT_BYTES;
+            if at + layout.end > self.end || too_much || self.oversized(&header) {
                 break;
             }
-            at = next;
+            self.headers.remember(&layout);
+            self.start += layout.end;
+            size += header.frame_bytes();
+            self.offsets.push((at + layout.key_at, at + layout.body_at));
             self.ready.push_back(Frame {
                 header,
                 bytes: Bytes::new(),
             });
         }
+
+        let received = self.buffer.as_slice();
         let mut segment = AlignedBuffer::new();
-        segment.extend_from_slice(
-            self.buffer
-                .as_slice()
-                .get(self.start..at)
-                .unwrap_or_default(),
-        );
+        segment.reserve_exact(size);
+        for ((key_at, body_at), Frame { header, .. }) in self.offsets.drain(..).zip(&self.ready) {
+            segment.extend_from_slice(&header.encode());
+            if header.key_len > 0 {
+                segment.extend_from_slice(part(received, key_at, header.key_bytes()));
+                segment.align();
+            }
+            segment.extend_from_slice(part(received, body_at, header.body_bytes()));
+            segment.align();
+        }
+
         let mut segment = segment.into_bytes();
-        self.start = at;
         for frame in &mut self.ready {
             frame.bytes = segment.split_to(frame.header.frame_bytes().min(segment.len()));
         }

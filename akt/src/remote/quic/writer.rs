@@ -1,7 +1,7 @@
 //! Writes a lane to its QUIC stream, in the form that the connection has negotiated.
 //!
-//! Frames are queued before the peer's version is known, so this is where they are compressed,
-//! moved to streams of their own, or stripped of extensions.
+//! Frames are queued before their connection is known, so this is where they are compressed,
+//! moved to streams of their own, or shortened.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -17,6 +17,7 @@ use crate::dispatch::{Linger, LingerLimit, task};
 use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::compression::Compression;
 use crate::remote::proto::frame::{Frame, Header, Kind, frame};
+use crate::remote::proto::short::ShortHeaders;
 use crate::remote::quic::connection::Shared;
 use crate::remote::quic::driver;
 
@@ -48,6 +49,7 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
     }
     let mut closed = pin!(connection.closed());
     let mut transfers = Vec::new();
+    let mut headers = ShortHeaders::new();
     let mut written = 0;
     let mut linger = Linger::new(core.system().dispatcher().handle(), LINGER);
     loop {
@@ -63,7 +65,7 @@ pub(super) async fn write_lane(shared: Shared, lane: usize, mut stream: Option<S
             let Some(open) = &mut stream else { break };
             core.stats.sent(transmit.frames, 0);
             if shared
-                .write(open, &mut transmit.chunks, &mut transfers)
+                .write(open, &mut transmit.chunks, &mut headers, &mut transfers)
                 .await
                 .is_none()
             {
@@ -114,17 +116,19 @@ impl Shared {
         &self,
         lane: &mut SendStream,
         chunks: &mut [Bytes],
+        headers: &mut ShortHeaders,
         transfers: &mut Vec<task::JoinHandle<()>>,
     ) -> Option<()> {
         for chunk in &mut *chunks {
             let frames = std::mem::take(chunk);
-            *chunk = if frames.len() >= limits::REMOTE_BULK_BYTES {
+            let frames = if frames.len() >= limits::REMOTE_BULK_BYTES {
                 self.start_transfer(frames, transfers).await?
             } else if let Some(compression) = self.compression(&frames) {
                 compression.pack(frames)
             } else {
                 frames
             };
+            *chunk = headers.shorten(frames);
             self.core.stats.sent(0, chunk.len());
         }
         lane.write_all_chunks(chunks).await.ok()

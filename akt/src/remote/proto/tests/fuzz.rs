@@ -8,14 +8,15 @@ use crate::remote::proto::frame::{
 };
 use crate::remote::proto::handshake::{Hello, Refusal, RefusalReason, Terms, VERSIONS, format_id};
 use crate::remote::proto::reader::{FrameReader, Read};
+use crate::remote::proto::short::{MIN_SHORT_BYTES, ShortHeaders};
 
 const SEED: u64 = 0x00a4_7f4a_3e00_0001;
 
-fn below(rng: &mut Rng, limit: usize) -> usize {
+pub(super) fn below(rng: &mut Rng, limit: usize) -> usize {
     usize::try_from(rng.next_u64() % limit as u64).unwrap()
 }
 
-fn random_bytes(rng: &mut Rng, len: usize) -> Vec<u8> {
+pub(super) fn random_bytes(rng: &mut Rng, len: usize) -> Vec<u8> {
     (0..len).map(|_| rng.next_u64().to_le_bytes()[0]).collect()
 }
 
@@ -156,6 +157,9 @@ fn hostile_streams_neither_panic_nor_make_the_reader_grow() {
             let len = below(&mut rng, 100);
             let mut bytes = frame(Header::new(Kind::GrainCall), b"key", &vec![1; len]);
             bytes.extend_from_slice(&call(5, b"body"));
+            if round % 4 == 1 {
+                bytes = ShortHeaders::new().shorten(bytes.into()).into();
+            }
             for _ in 0..1 + below(&mut rng, 6) {
                 let at = below(&mut rng, bytes.len());
                 bytes[at] = rng.next_u64().to_le_bytes()[0];
@@ -165,7 +169,7 @@ fn hostile_streams_neither_panic_nor_make_the_reader_grow() {
         bytes.truncate(200);
         let (frames, ..) = read_all(&mut rng, &bytes, 1 << 16);
         assert!(
-            frames.len() <= bytes.len() / HEADER_BYTES,
+            frames.len() <= bytes.len() / MIN_SHORT_BYTES,
             "seed {SEED:#x} round {round}"
         );
         let _ = Hello::decode(&bytes);

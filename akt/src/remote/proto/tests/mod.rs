@@ -2,6 +2,7 @@
 
 mod fuzz;
 mod protocols;
+mod short;
 mod sim;
 
 use std::time::{Duration, Instant};
