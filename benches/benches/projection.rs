@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use akt::Node;
 use akt::node::NodeBuilder;
 use akt::prelude::*;
-use akt::projection::{Feed, Projection, ProjectionHandle};
+use akt::projection::{Feed, Projection, ProjectionHandle, Upsert};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
@@ -125,8 +125,7 @@ impl Countdown {
 }
 
 async fn catch_up(node: &Node, url: &str) {
-    const UPSERT: &str = "INSERT INTO latest VALUES ($1, $2)
-                          ON CONFLICT (sensor) DO UPDATE SET sent = excluded.sent";
+    let latest = Upsert::new("latest", ["sensor"]).set("sent");
     let countdown: &Countdown = Box::leak(Box::default());
     let plain = Projection::new("plain", Feed::events::<Sensor>(), move |event, _| {
         black_box(event);
@@ -134,7 +133,7 @@ async fn catch_up(node: &Node, url: &str) {
         async { Ok(()) }
     });
     let sql = Projection::sql("sql", Feed::events::<Sensor>(), move |event, sql| {
-        sql.execute(UPSERT, (event.key, event.value.sent));
+        sql.upsert(&latest, (event.key, event.value.sent));
         countdown.count();
         Ok(())
     });

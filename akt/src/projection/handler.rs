@@ -11,7 +11,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
 use super::build::KeySuffix;
-use super::{Event, Feed, OnError};
+use super::{Event, Feed, OnError, Upsert};
 use crate::base::backoff::Backoff;
 use crate::base::{panic, time};
 use crate::persistence::DurableOptions;
@@ -33,6 +33,15 @@ impl Transaction {
     /// commit, the event fails.
     pub fn execute(&mut self, sql: &'static str, parameters: impl Parameters) {
         self.statements.push(Statement::new(sql, parameters));
+    }
+
+    /// Adds a statement that inserts or updates one row. The values are those of the key, and then
+    /// those of the other columns, in the order in which `upsert` names them.
+    ///
+    /// It runs and fails as a statement of [`execute`](Self::execute) does, but PostgreSQL writes
+    /// consecutive rows [in batches](Upsert#batches).
+    pub fn upsert(&mut self, upsert: &Upsert, values: impl Parameters) {
+        self.statements.push(upsert.statement(values));
     }
 }
 

@@ -9,7 +9,7 @@
 //! | Task | See |
 //! |---|---|
 //! | choose the events or state changes to read; stream them | [`Feed`] |
-//! | maintain a table, exactly once | [`Projection::sql`], [`Projections::query`] |
+//! | maintain a table, exactly once | [`Projection::sql`], [`Upsert`], [`Projections::query`] |
 //! | run other code for each event, at least once | [`Projection::new`] |
 //! | read several kinds into one output | [`Projection::and_sql`], [`Projection::and`] |
 //! | send events to a broker | [`Projection::publish`], [`Publisher`] |
@@ -39,6 +39,7 @@ mod service;
 mod stall;
 mod status;
 mod tables;
+mod upsert;
 mod wakeups;
 
 pub(crate) use abandoned::report_dropped;
@@ -56,6 +57,7 @@ pub use query::{EventStream, Offset};
 #[cfg(feature = "metrics")]
 pub(crate) use service::{Stats, stats};
 pub use status::{LastError, State, Status};
+pub use upsert::Upsert;
 
 #[doc(inline)]
 pub use crate::persistence::store::{Parameters, Value};

@@ -2,7 +2,7 @@
 
 use std::{env, fs};
 
-use akt::projection::{Status, Value};
+use akt::projection::{Status, Upsert, Value};
 use tokio_postgres::{Client, NoTls};
 
 use crate::projection::fixtures::*;
@@ -147,6 +147,135 @@ async fn check_text_parameters(node: &Node, url: &str) {
     );
     let rows = node.projections().query(sql, parameters).await.unwrap();
     assert_eq!(rows, [vec![Value::from(true); 5]]);
+}
+
+/// Lets one commit project these pairs of a row's ID and a number below 10,000.
+async fn project(node: &Node, pairs: &[(u64, u64)]) {
+    let amounts = pairs.iter().map(|(id, number)| id * 10_000 + number);
+    deposit(node, "a", amounts).await;
+    caught_up(&node.projection("p")).await;
+}
+
+fn pair(event: &AccountEvent) -> (u64, u64) {
+    (amount(event) / 10_000, amount(event) % 10_000)
+}
+
+async fn check_upserts(url: &str) {
+    const DOUBLE: u64 = 0;
+    const REJECTED: u64 = 13;
+    const OTHER_SPELLING: u64 = 7;
+    let upsert = Upsert::new("sums", ["bank", "id"])
+        .increment("total")
+        .set("latest");
+    let sums = Projection::sql("p", accounts(), move |event, sql| {
+        let (id, number) = pair(&event);
+        match number {
+            DOUBLE => sql.execute("UPDATE sums SET total = 2 * total WHERE id = $1", (id,)),
+            OTHER_SPELLING => sql.upsert(&upsert, ("x", format!("0{id}"), number, number)),
+            _ => sql.upsert(&upsert, ("x", id, number, number)),
+        }
+        Ok(())
+    })
+    .on_error(OnError::Skip { retries: 0 })
+    .setup_sql(["CREATE TABLE sums (
+        bank TEXT, id INT, total INT, latest INT CHECK (latest <> 13), PRIMARY KEY (bank, id)
+    )"]);
+    let (node, _) = start(url, sums).await;
+    let a = 1;
+    let b = 2;
+    let rows = async || {
+        let sql = "SELECT total, latest FROM sums ORDER BY id";
+        node.projections().query(sql, ()).await.unwrap()
+    };
+    let row = |total: i64, latest: i64| [Value::from(total), Value::from(latest)];
+
+    project(
+        &node,
+        &[(a, 1), (a, 2), (b, 3), (b, 4), (b, DOUBLE), (b, 5), (a, 6)],
+    )
+    .await;
+    assert_eq!(rows().await, [row(1 + 2 + 6, 6), row((3 + 4) * 2 + 5, 5)]);
+
+    // Only the event at fault is skipped, and the rows before it are written once.
+    project(&node, &[(a, 1), (a, 2), (b, 3), (b, REJECTED), (b, 4)]).await;
+    assert_eq!(rows().await, [row(9 + 1 + 2, 2), row(19 + 3 + 4, 4)]);
+
+    // Two different values are the same key for the database.
+    project(&node, &[(a, 1), (a, 2), (a, OTHER_SPELLING), (b, 3)]).await;
+    assert_eq!(rows().await, [row(12 + 1 + 2 + 7, 7), row(26 + 3, 3)]);
+    assert_eq!(metric(&node, "skipped_total"), 1);
+    node.shutdown().await;
+}
+
+#[tokio::test]
+async fn sqlite_upserts_keep_their_order_and_fail_alone() {
+    let (_folder, url) = sqlite();
+    check_upserts(&url).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_upserts_keep_their_order_and_fail_alone() {
+    check_upserts(&postgres("upserts").await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postgres_upserts_share_a_statement_and_convert_values_as_one_row_does() {
+    const TOO_LONG: u64 = 1000;
+    let columns = ["code", "note", "data", "list", "day", "json", "absent"];
+    let upsert = columns
+        .into_iter()
+        .fold(Upsert::new("typed", ["id"]), Upsert::set);
+    let typed = Projection::sql("p", accounts(), move |event, sql| {
+        let (id, code) = pair(&event);
+        let values = (
+            id,
+            code,
+            r#"{"a\,"#,
+            vec![0_u8, 255],
+            "{1,2}",
+            "0000-01-31",
+            serde_json::json!({ "a": "b" }),
+            None::<i64>,
+        );
+        sql.upsert(&upsert, values);
+        Ok(())
+    })
+    .on_error(OnError::Skip { retries: 0 })
+    .setup_sql([
+        "CREATE DOMAIN code AS VARCHAR(3)",
+        "CREATE TABLE typed (
+            id INT PRIMARY KEY, code code, note CHAR(5), data BYTEA, list INT[], day DATE, json JSONB,
+            absent UUID, statement TEXT DEFAULT current_query()
+        )",
+    ]);
+    let (node, _) = start(postgres("typed").await, typed).await;
+    let a = 1;
+    let b = 2;
+    let rows = async || {
+        let sql = "SELECT code::text, note, data, list[2], day::text, json ->> 'a', absent::text,
+            statement LIKE '%unnest%' FROM typed ORDER BY id";
+        node.projections().query(sql, ()).await.unwrap()
+    };
+    let row = |code: &str| {
+        [
+            Value::from(code),
+            r#"{"a\,"#.into(),
+            vec![0_u8, 255].into(),
+            2.into(),
+            "0001-01-31 BC".into(),
+            "b".into(),
+            Value::Null,
+            true.into(),
+        ]
+    };
+
+    project(&node, &[(a, 1), (b, 2)]).await;
+    assert_eq!(rows().await, [row("1"), row("2")]);
+    project(&node, &[(a, 3), (b, TOO_LONG)]).await;
+    assert_eq!(rows().await, [row("3"), row("2")]);
+    node.shutdown().await;
 }
 
 #[test]

@@ -55,6 +55,8 @@ pub use self::secondary::{
     FillOutcome, FillValue, IndexChange, IndexFill, IndexId, IndexRow, IndexScan, IndexState,
     IndexUpdate, ScannedIndex, SecondaryIndexStore, StoredIndex, ValueRange,
 };
+#[cfg(any(feature = "cluster", feature = "postgres"))]
+pub(crate) use self::sql::UpsertClauses;
 pub use self::sql::{Parameters, Statement, Value};
 pub(crate) use self::times::{millis, unix_millis};
 use crate::actor::StoreError;

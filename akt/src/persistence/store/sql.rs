@@ -9,13 +9,27 @@ pub struct Statement {
     pub sql: &'static str,
     /// The values of its parameters.
     pub parameters: Arc<[Value]>,
+    /// Set if the statement upserts one row, whose values are the parameters.
+    pub(crate) upsert: Option<UpsertClauses>,
+}
+
+/// The text of an upsert before and after its `VALUES` clause, for a store that combines rows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct UpsertClauses {
+    pub(crate) insert: &'static str,
+    pub(crate) on_conflict: &'static str,
+    /// The number of leading parameters that are the row's key.
+    pub(crate) key_columns: usize,
 }
 
 impl Statement {
     /// Creates a statement.
     pub fn new(sql: &'static str, parameters: impl Parameters) -> Self {
-        let parameters = parameters.into_values();
-        Self { sql, parameters }
+        Self {
+            sql,
+            parameters: parameters.into_values(),
+            upsert: None,
+        }
     }
 
     /// Checks that there are as many values as the database found parameters.

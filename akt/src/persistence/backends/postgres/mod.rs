@@ -60,6 +60,7 @@ mod settings;
 mod slices;
 mod tls;
 mod transaction;
+mod upserts;
 mod vacuum;
 mod warning;
 

@@ -5,6 +5,7 @@
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::sync::Arc;
 
 use bytes::{BufMut, BytesMut};
 use futures_util::StreamExt;
@@ -15,6 +16,7 @@ use tokio_postgres::{Error, Row};
 
 use super::error::{caused_by, classify, describe};
 use super::transaction::Transaction;
+use super::upserts::{self, Step};
 use super::{PostgresStore, bytes, dates, number, owners, range_columns};
 use crate::actor::StoreError;
 use crate::persistence::records::format::rejected;
@@ -25,7 +27,7 @@ use crate::persistence::store::{
     positions, unavailable,
 };
 
-type BoxError = Box<dyn std::error::Error + Send + Sync>;
+pub(super) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// A failover or a physical restore changes the server's start time, and a logical restore the table's file.
 const SELECT_TIMELINE: &str = "
@@ -277,12 +279,23 @@ async fn execute(
         return Ok(SaveOutcome::Committed);
     }
     transaction.enter_user_path().await?;
+    let client = transaction.client();
+    if !transaction.is_pooled()
+        && let Some(steps) = upserts::combine(statements)
+    {
+        client.batch_execute("SAVEPOINT akt_upserts").await?;
+        if execute_prepared(transaction, &steps).await? == SaveOutcome::Committed {
+            return Ok(SaveOutcome::Committed);
+        }
+        // Only separate statements show which one is at fault, if any is.
+        client.batch_execute("ROLLBACK TO akt_upserts").await?;
+    }
+
     // To prepare a statement that has a custom type, tokio-postgres prepares a lookup of its own,
     // and expects to find it in later transactions.
     if !transaction.is_pooled() || statements.iter().any(needs_types) {
-        return execute_prepared(transaction, statements).await;
+        return execute_prepared(transaction, &upserts::separate(statements)).await;
     }
-    let client = transaction.client();
     let mut sent = FuturesOrdered::new();
     for (index, statement) in statements.iter().enumerate() {
         sent.push_back(async move {
@@ -310,37 +323,33 @@ fn needs_types(statement: &Statement) -> bool {
 }
 
 /// The statements are prepared anew each time, because a rebuild may have changed their tables.
+/// A rejection has the index of its step.
 async fn execute_prepared(
     transaction: &Transaction<'_>,
-    statements: &[Statement],
+    steps: &[Step<'_>],
 ) -> Result<SaveOutcome, Error> {
+    let client = transaction.client();
     let mut prepared = HashMap::new();
     let mut sent = FuturesOrdered::new();
-    let mut rest = statements.iter().enumerate().peekable();
+    let mut rest = steps.iter().enumerate().peekable();
     while let Some(&(index, next)) = rest.peek() {
         // A statement may need a table that an earlier one creates, so those have finished by now.
-        if let Entry::Vacant(entry) = prepared.entry(next.sql) {
-            match transaction.client().prepare(next.sql).await {
-                Ok(statement) => drop(entry.insert(statement)),
+        if let Entry::Vacant(entry) = prepared.entry(next.form()) {
+            match next.prepare(client).await {
+                Ok(statement) => drop(entry.insert(Arc::new(statement))),
                 Err(error) => return rejection(index, error),
             }
         }
-        while let Some(&(index, statement)) = rest.peek()
-            && let Some(prepared) = prepared.get(statement.sql).cloned()
+        while let Some(&(index, step)) = rest.peek()
+            && let Some(prepared) = prepared.get(&step.form()).cloned()
         {
-            if let Err(reason) = statement.check_count(prepared.params().len()) {
+            if let Err(reason) = step.check(&prepared) {
                 return Ok(SaveOutcome::Rejected {
                     statement: index,
                     reason,
                 });
             }
-            sent.push_back(async move {
-                let result = transaction
-                    .client()
-                    .execute(&prepared, &bound(statement))
-                    .await;
-                (index, result)
-            });
+            sent.push_back(async move { (index, step.execute(client, &prepared).await) });
             rest.next();
         }
         while let Some((index, result)) = sent.next().await {
@@ -393,7 +402,7 @@ fn statement_fault(error: &Error) -> Option<String> {
     Some(reported.message().to_owned())
 }
 
-fn bound(statement: &Statement) -> Vec<&(dyn ToSql + Sync)> {
+pub(super) fn bound(statement: &Statement) -> Vec<&(dyn ToSql + Sync)> {
     let parameters = statement.parameters.iter();
     parameters.map(|value| value as _).collect()
 }
