@@ -161,6 +161,9 @@ impl Api {
     /// Sets how long to wait for a body, and for a reply. Defaults to 8 seconds. A
     /// handler's own `timeout` replaces it.
     ///
+    /// Under [`serve`](super::serve), the time for which a busy node has left a request unread counts toward
+    /// the timeout by which admission control refuses a call to a durable grain.
+    ///
     /// A call that has waited for 100 ms is skipped if its HTTP or WebSocket client has left.
     ///
     /// A grain's mailbox, or a node's queue for its workers, is overloaded if clients keep leaving just before

@@ -195,7 +195,7 @@ fn serialized<G: Grain>(call: InboundCall, invocation: &Invocation) -> G::Protoc
 /// Does not wait for capacity, so that requests cannot pile up behind a full mailbox.
 fn deliver<G: Grain>(message: G::Protocol, invocation: &Invocation) -> Result<(), Problem> {
     let grain = invocation.system.grain::<G>(invocation.key()?);
-    let budget = TimeBudget::until(time::later(time::now(), invocation.timeout));
+    let budget = TimeBudget::after_waiting(invocation.waited, invocation.timeout);
     let budget = budget.in_context(Some(&invocation.context));
     let deliver = || grain.as_actor_ref().deliver(message);
     let context = invocation

@@ -228,6 +228,8 @@ pub(super) struct Invocation {
     pub(super) context: MessageContext,
     pub(super) client: Client,
     pub(super) timeout: Duration,
+    /// The part of the timeout that has passed before the server read the request.
+    pub(super) waited: Duration,
 }
 
 impl Invocation {

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
@@ -19,12 +20,13 @@ use super::capacity::{self, Budget, Upload};
 use super::operation::{
     Answer, Input, Invocation, KeyUse, Kind, Operation, Output, Verbs, path_segment,
 };
-use super::overload::{Client, PendingCall};
+use super::overload::{Client, PendingCall, ReadDelay};
 use super::path::RoutePath;
 use super::problem::{Class, Problem};
 use super::versions::VERSIONS_PARAMETER;
 use super::{Api, client, events, handwritten, measures, middleware, query, request, socket};
 use crate::actor::call::origin::Origin;
+use crate::actor::call::time_budget::TimeBudget;
 use crate::actor::{CallInfo, Caller};
 use crate::base::time;
 use crate::wire::json::{Direction, Json, Rendered, Shape};
@@ -225,7 +227,8 @@ impl Service {
         let timeout = client.shorten(operation.timeout.unwrap_or(self.api.timeout));
         let is_keyed =
             parts.method == Method::POST && parts.headers.contains_key("idempotency-key");
-        if refusal.applies(&self.api.system, &target.key, timeout, is_keyed) {
+        let budget = TimeBudget::after_waiting(ReadDelay::of(parts), timeout);
+        if refusal.applies(&self.api.system, &target.key, budget, is_keyed) {
             return Err(Class::OVERLOADED.into());
         }
         Ok(())
@@ -258,7 +261,7 @@ impl Service {
         });
         let caller = target.caller.clone();
         let mut upload = Upload::default();
-        let invocation = if parts.method == Method::POST {
+        let mut invocation = if parts.method == Method::POST {
             let body = time::within(
                 self.api.timeout,
                 upload.read(&self.budget, body, self.api.body_limit),
@@ -269,6 +272,10 @@ impl Service {
             self.invocation(target, &parts, None)?
         };
         upload.finish_parsing();
+        // Only admission control counts the wait. The calls of a socket do not share that of its handshake.
+        if operation.early_refusal.is_some() {
+            invocation.waited = ReadDelay::of(&parts);
+        }
         let last_id = operation
             .output
             .is_resumable()
@@ -367,6 +374,7 @@ impl Service {
             context: request::message_context(&parts.headers, target.caller),
             client,
             timeout: client.shorten(operation.timeout.unwrap_or(self.api.timeout)),
+            waited: Duration::ZERO,
         })
     }
 

@@ -25,7 +25,7 @@ use tokio::task::JoinSet;
 use super::capacity::{self, Activity, CONNECTIONS, OpenConnections, Socket};
 use super::measures::Open;
 use super::middleware;
-use super::overload::Pacer;
+use super::overload::{Pacer, Wakeups};
 use crate::base::limits::{HTTP_CONNECTIONS, HTTP_DRAIN, HTTP_IDLE_GRACE, HTTP_IDLE_TIMEOUT};
 use crate::base::time;
 use crate::server::unread::{self, UnreadBody};
@@ -167,12 +167,23 @@ async fn accept_until_shutdown(
     }
 }
 
-async fn connection(
+fn connection(
     system: ActorSystem,
     app: Router,
     socket: Socket,
     peer: SocketAddr,
     activity: Arc<Activity>,
+) -> impl Future<Output = ()> {
+    Wakeups::around(move |wakeups| serve_connection(system, app, socket, peer, activity, wakeups))
+}
+
+async fn serve_connection(
+    system: ActorSystem,
+    app: Router,
+    socket: Socket,
+    peer: SocketAddr,
+    activity: Arc<Activity>,
+    wakeups: Arc<Wakeups>,
 ) {
     let shutting_down = system.shutting_down();
     let idle_timeout = system.extension::<IdleTimeout>();
@@ -184,6 +195,7 @@ async fn connection(
         let mut request = request.map(Body::new);
         let unread = UnreadBody::watch(&mut request);
         request.extensions_mut().insert(ConnectInfo(peer));
+        request.extensions_mut().insert(wakeups.read_delay());
         middleware::record_handshake(&system, &app, &mut request);
         let system = system.clone();
         let response = app.call(request);

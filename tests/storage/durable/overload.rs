@@ -549,6 +549,73 @@ async fn is_refused_unparsed(server: SocketAddr, path: &str) -> bool {
     response.contains("urn:akt:overloaded")
 }
 
+/// Returns a connection whose next request the server is waiting for.
+async fn idle_connection(server: SocketAddr) -> TcpStream {
+    let mut stream = TcpStream::connect(server).await.unwrap();
+    let request = b"GET /missing HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    stream.write_all(request).await.unwrap();
+    let mut response = Vec::new();
+    while !response.ends_with(b"\r\n\r\n") {
+        response.push(stream.read_u8().await.unwrap());
+    }
+    stream
+}
+
+async fn read_status(mut stream: TcpStream) -> String {
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.unwrap();
+    response.split(' ').nth(1).unwrap().to_owned()
+}
+
+#[tokio::test]
+async fn timeout_counts_the_wait_for_the_server_but_not_for_the_client() {
+    // To the other connections, this route seems to occupy the only thread.
+    let stall = axum::routing::get(|| async {
+        tokio::time::pause();
+        tokio::time::advance(TIMEOUT).await;
+        tokio::time::resume();
+    });
+    let handled = Arc::<AtomicU64>::default();
+    let node = with_counters(builder(MemoryStore::new()), &handled);
+    let node = node.start().await.unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let server = listener.local_addr().unwrap();
+    let app: axum::Router = Api::new(node.system()).grain::<Counter>().public();
+    let app = app.route("/stall", stall);
+    let mut serving = JoinSet::new();
+    let own = node.clone();
+    serving.spawn(async move { own.serve(listener, app).await });
+
+    let mut slow = idle_connection(server).await;
+    let mut stalling = idle_connection(server).await;
+    let mut late = idle_connection(server).await;
+    let mut patient = idle_connection(server).await;
+    let head = |timeout: Duration| {
+        format!(
+            "POST /Counter/0/add HTTP/1.0\r\nAkt-Timeout: {}\r\n\
+             Content-Type: application/json\r\nContent-Length: 2\r\n\r\n",
+            timeout.as_millis()
+        )
+    };
+    // No write waits, so the server's tasks are woken together, and in this order.
+    for (stream, request) in [
+        (&mut slow, head(TIMEOUT)),
+        (&mut stalling, "GET /stall HTTP/1.0\r\n\r\n".to_owned()),
+        (&mut late, head(TIMEOUT) + "{}"),
+        (&mut patient, head(8 * TIMEOUT) + "{}"),
+    ] {
+        stream.write_all(request.as_bytes()).await.unwrap();
+    }
+    assert_eq!(read_status(late).await, "503");
+    assert_eq!(read_status(patient).await, "200");
+
+    // A node counts as behind for 10 ms after its last late request.
+    tokio::time::sleep(Duration::from_millis(20)).await;
+    slow.write_all(b"{}").await.unwrap();
+    assert_eq!(read_status(slow).await, "200");
+    assert_eq!(handled.load(Ordering::Relaxed), 2);
+}
+
 #[tokio::test]
 async fn refusals_precede_decoding_and_spare_reads() {
     let timeout = TIMEOUT / 4;

@@ -111,7 +111,8 @@ struct State {
     /// The task that serves the lanes is running. It exists while any waiter does.
     is_serving: bool,
     last_success: Instant,
-    /// The last long wait of a call to an idle grain. It shows that the workers are behind.
+    /// The last long wait of a call to an idle grain, or of an unread HTTP request. It shows that the
+    /// node's threads are behind.
     scheduling: Option<SchedulingDelay>,
 }
 
@@ -155,6 +156,20 @@ impl State {
     /// Returns `true` if new work must wait, which includes waiting for earlier work.
     fn is_saturated(&self) -> bool {
         self.has_waiters() || !self.has_capacity()
+    }
+
+    /// Records that a call has expired after it was admitted.
+    fn note_late(&mut self, budget: TimeBudget, now: Instant) {
+        for lane in Lane::ALL {
+            self.lane(lane).note_late(budget, now);
+        }
+        // A call waits for a thread several times, so it can be late although no single wait exceeds its timeout.
+        let has_waited_for_threads = self.scheduling.is_some_and(|last| {
+            now <= last.observed + budget.used(now) && would_wait_too_long(budget, last.delay)
+        });
+        if has_waited_for_threads {
+            self.writes.overload.note_expired(budget, now);
+        }
     }
 
     fn admit_next(&mut self, now: Instant) -> Option<Queued> {
@@ -314,8 +329,8 @@ impl Admission {
         Stall(Arc::clone(self))
     }
 
-    /// Judges a call that has reached a grain with nothing else to do, so that it has waited only
-    /// for the node. Returns `true` if it must be refused.
+    /// Judges a call that has waited only for the node, because it has just been read, or has reached a
+    /// grain with nothing else to do. Returns `true` if it must be refused.
     pub(crate) fn sheds(&self, budget: TimeBudget, now: Instant) -> bool {
         let delay = budget.used(now);
         if !would_wait_too_long(budget, delay) {
@@ -442,9 +457,7 @@ impl Drop for Permit {
                 state.limit.update(&sample, now);
                 state.last_success = now;
                 if let Some(budget) = self.budget.filter(|budget| budget.is_spent(now)) {
-                    for lane in Lane::ALL {
-                        state.lane(lane).note_late(budget, now);
-                    }
+                    state.note_late(budget, now);
                 }
             }
         });

@@ -35,6 +35,18 @@ impl TimeBudget {
         }
     }
 
+    /// Returns the budget of a request that has already waited for a part of its timeout.
+    #[cfg(feature = "http")]
+    pub(crate) fn after_waiting(waited: Duration, timeout: Duration) -> Self {
+        let now = time::now();
+        let sent = now.checked_sub(waited).unwrap_or(now);
+        Self {
+            sent,
+            deadline: time::later(sent, timeout),
+            may_hang_up: false,
+        }
+    }
+
     /// Notes whether a call with this context has a client that may hang up.
     pub(crate) fn in_context(mut self, context: Option<&MessageContext>) -> Self {
         self.may_hang_up |= context.is_some_and(|context| context.requester().is_some());

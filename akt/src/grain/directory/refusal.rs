@@ -103,22 +103,32 @@ impl EarlyRefusal {
         }
     }
 
-    /// Returns `true`, and counts the refusal, if a call would wait too long on this node.
+    /// Returns `true`, and counts the refusal, if a call has waited or would wait too long on this node.
     /// `is_keyed` tells whether it has an idempotency key, which makes any call wait like a write.
     pub(crate) fn applies(
         &self,
         system: &crate::system::ActorSystem,
         key: &str,
-        timeout: std::time::Duration,
+        budget: TimeBudget,
         is_keyed: bool,
     ) -> bool {
-        use crate::base::time;
-
-        let host = crate::grain::service::host_of(system, self.vtable);
-        let Some(host) = host.filter(|host| host.may_refuse()) else {
-            return false;
+        let now = crate::base::time::now();
+        let Some(host) = crate::grain::service::host_of(system, self.vtable) else {
+            return budget.is_spent(now);
         };
-        let budget = TimeBudget::until(time::later(time::now(), timeout));
+        // So far, the call has waited only for this node, wherever its grain is.
+        let is_late = match host.admission() {
+            Some(admission) => admission.sheds(budget, now),
+            None => budget.is_spent(now),
+        };
+        if is_late {
+            host.count_refused(None, 1);
+            return true;
+        }
+
+        if !host.may_refuse() {
+            return false;
+        }
         let may_write = is_keyed || host.writers.contains(self.method);
         let key = (self.vtable.parse_key)(key).and_then(|key| key.encode().ok());
         key.is_some_and(|key| host.refuses_key(&key, budget, may_write))
