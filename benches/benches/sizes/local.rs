@@ -22,6 +22,9 @@ pub(crate) const WORKLOADS: &[Workload] = &[
     Workload::new("topic_wildcard_first", 5_000, |topics| {
         wildcard(topics, |id| format!("*.{id}.posts"))
     }),
+    Workload::new("topic_wildcard_middle", 5_000, |topics| {
+        wildcard(topics, |_| "room.*.alerts".to_owned())
+    }),
     Workload::new("topic_group_change", 1_000, topic_group_change),
     Workload::new("router_change", 100, |routees| {
         router_change(routees, |system| Router::group(system).build())
@@ -158,7 +161,7 @@ fn zip_all(inputs: u32) -> Duration {
     start.elapsed() / elements
 }
 
-/// An actor subscribes to a pattern that matches one topic, and unsubscribes.
+/// An actor subscribes to a pattern that matches at most one topic, and unsubscribes.
 fn wildcard(topics: u32, pattern: fn(u32) -> String) -> Duration {
     on_system(async |system| {
         let topic = |id| system.topic::<u64>(&format!("room.{id}.posts")).unwrap();

@@ -25,6 +25,7 @@ mod name;
 mod registry;
 pub(crate) mod relay;
 mod rotation;
+mod word_index;
 
 pub use handle::{Published, Topic, TopicPattern, TopicStats, TopicSubscriber};
 pub use registry::TopicError;

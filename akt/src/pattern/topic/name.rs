@@ -8,6 +8,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use crate::base::limits::TOPIC_NAME_BYTES_MAX;
+use crate::pattern::topic::word_index::{Word, WordIndex};
 
 const ONE: &str = "*";
 const REST: &str = ">";
@@ -56,8 +57,41 @@ impl Pattern {
     pub(super) fn select<'a, T>(
         &'a self,
         topics: &'a BTreeMap<Arc<str>, T>,
-    ) -> impl Iterator<Item = (&'a Arc<str>, &'a T)> {
-        self.search(topics).flatten()
+        index: &WordIndex,
+    ) -> Vec<(&'a Arc<str>, &'a T)> {
+        self.finish_search(self.search(topics), topics, index)
+    }
+
+    /// Runs `search` to its end, unless fewer topics have one of the words that follow a wildcard.
+    ///
+    /// The lengths of these lists are not known, so it advances all of them in step.
+    fn finish_search<'a, T>(
+        &self,
+        search: impl Iterator<Item = Option<(&'a Arc<str>, &'a T)>>,
+        topics: &'a BTreeMap<Arc<str>, T>,
+        index: &WordIndex,
+    ) -> Vec<(&'a Arc<str>, &'a T)> {
+        let parts = self.0.split('.').enumerate();
+        let mut lists: Vec<_> = parts
+            .skip_while(|(_, part)| *part != ONE)
+            .filter(|(_, part)| !matches!(*part, ONE | REST))
+            .map(|(position, part)| Word::at(position, part))
+            .map(|word| (word, index.names_with(word)))
+            .collect();
+
+        let mut found = Vec::new();
+        for topic in search {
+            found.extend(topic);
+            for (word, names) in &mut lists {
+                if names.next().is_none() {
+                    let names = index.names_with(*word).filter(|name| self.matches(name));
+                    return names
+                        .filter_map(|name| topics.get_key_value(name))
+                        .collect();
+                }
+            }
+        }
+        found
     }
 
     /// Yields an item for each topic that it matches the pattern against, which is `None` for a mismatch.
@@ -141,7 +175,7 @@ mod tests {
     use std::collections::BTreeMap;
     use std::sync::Arc;
 
-    use super::{MISMATCHES_BEFORE_SKIP, Pattern, TOPIC_NAME_BYTES_MAX, is_name};
+    use super::{MISMATCHES_BEFORE_SKIP, Pattern, TOPIC_NAME_BYTES_MAX, WordIndex, is_name};
 
     #[test]
     fn names_are_dot_separated_words() {
@@ -175,11 +209,43 @@ mod tests {
         names.into_iter().map(|name| (name.into(), ())).collect()
     }
 
+    fn index_of(topics: &BTreeMap<Arc<str>, ()>) -> WordIndex {
+        let mut index = WordIndex::default();
+        for name in topics.keys() {
+            index.insert(name);
+        }
+        index
+    }
+
+    #[test]
+    fn pattern_examines_only_the_topics_with_its_rarest_word() {
+        let common = (0..1000).map(|id| format!("room.{id}.posts.new"));
+        let rare = ["room.5.alerts", "room.7.alerts.new", "user.5.alerts"];
+        let topics = topics(common.chain(rare.map(String::from)));
+        let index = index_of(&topics);
+        for (text, matching) in [
+            ("room.*.alerts", 1),
+            ("room.*.alerts.>", 1),
+            ("*.*.alerts", 2),
+            ("*.*.alerts.*", 1),
+            ("room.*.alerts.new", 1),
+            ("room.*.posts.old", 0),
+        ] {
+            let pattern = Pattern::parse(text).unwrap();
+            let mut steps = 0;
+            let search = pattern.search(&topics).inspect(|_| steps += 1);
+            let found = pattern.finish_search(search, &topics, &index);
+            assert_eq!(found.len(), matching, "{text}");
+            assert!(steps <= rare.len() + 1, "{text}: {steps} steps");
+        }
+    }
+
     #[test]
     fn pattern_skips_the_topics_that_its_words_exclude() {
         let ids = 0..1000;
         let topics =
             topics(ids.flat_map(|id| ["room", "user"].map(|kind| format!("{kind}.{id}.posts"))));
+        let index = index_of(&topics);
         for (text, matching) in [
             ("room.1.*", 1),
             ("room.1.>", 1),
@@ -192,7 +258,7 @@ mod tests {
             ("*", 0),
         ] {
             let pattern = Pattern::parse(text).unwrap();
-            assert_eq!(pattern.select(&topics).count(), matching, "{text}");
+            assert_eq!(pattern.select(&topics, &index).len(), matching, "{text}");
             // Under each of the two first words, it skips to the matching topics, and then past the others.
             let limit = matching + 2 * 2 * MISMATCHES_BEFORE_SKIP;
             assert!(pattern.search(&topics).count() <= limit, "{text}");
@@ -219,10 +285,12 @@ mod tests {
         let names = combinations(&["a", "a-", "a/", "ab", "ä"]);
         let patterns = combinations(&["a", "a-", "a/", "b", "*", ">"]);
         let topics = topics(names);
+        let index = index_of(&topics);
         for pattern in patterns.iter().filter_map(|text| Pattern::parse(text)) {
             let (matching, others): (Vec<_>, Vec<_>) =
                 topics.keys().partition(|name| pattern.matches(name));
-            let found: Vec<_> = pattern.select(&topics).map(|(name, ())| name).collect();
+            let found = pattern.select(&topics, &index).into_iter();
+            let found: Vec<_> = found.map(|(name, ())| name).collect();
             assert_eq!(found, matching, "{pattern:?}");
 
             // A search can skip ahead from any mismatch.

@@ -16,6 +16,7 @@ use crate::actor::Recipient;
 use crate::pattern::topic::members::{Key, Members, Routes, Subject, Subscriber};
 use crate::pattern::topic::name::{Pattern, is_name};
 use crate::pattern::topic::relay::{Change, Filter, Observer};
+use crate::pattern::topic::word_index::WordIndex;
 use crate::system::{ActorSystem, Bounds, Phase};
 
 /// An error from creating a topic, pattern or subscription.
@@ -137,6 +138,8 @@ pub(super) struct Registry<M> {
 
 struct State<M> {
     topics: BTreeMap<Arc<str>, Place<M>>,
+    /// Has exactly the names in `topics`.
+    words: WordIndex,
     patterns: BTreeMap<Pattern, Members<M>>,
     closed: bool,
 }
@@ -164,7 +167,11 @@ impl<M> Drop for Inner<M> {
         let place = state.topics.get(&self.name);
         // Another topic may have taken the name since.
         let gone = place.is_some_and(|place| place.topic.strong_count() == 0);
-        let place = gone.then(|| state.topics.remove(&self.name));
+        let mut place = None;
+        if gone {
+            state.words.remove(&self.name);
+            place = state.topics.remove(&self.name);
+        }
         drop(state);
         drop(place);
     }
@@ -183,7 +190,8 @@ impl<M> State<M> {
                     .collect()
             }
             Subject::Pattern(pattern) => pattern
-                .select(&self.topics)
+                .select(&self.topics, &self.words)
+                .into_iter()
                 .filter_map(|(_, place)| place.topic.upgrade())
                 .collect(),
         };
@@ -218,6 +226,7 @@ impl<M: Send + 'static> Registry<M> {
             bounds,
             state: Mutex::new(State {
                 topics: BTreeMap::new(),
+                words: WordIndex::default(),
                 patterns: BTreeMap::new(),
                 closed: false,
             }),
@@ -255,6 +264,7 @@ impl<M: Send + 'static> Registry<M> {
             kept: None,
             members: Members::default(),
         };
+        state.words.insert(&name);
         // Any previous entry has no subscribers, and its topic is being dropped.
         let old = state.topics.insert(name, place);
         drop(state);
