@@ -255,6 +255,22 @@ async fn claims_of_queued_tasks_share_commits() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn attempts_of_one_grain_share_their_reads() {
+    const JOBS: u64 = 400;
+    let store = MemoryStore::new();
+    let log = Log::default();
+    let node = observed(&store, &log).start().await.unwrap();
+    let workshop = node.grain::<Workshop>(0);
+    workshop.order(JOBS).await.unwrap();
+    store.inject(Fault::Slow(Duration::from_millis(1)));
+    pass(5).await;
+
+    let reads = log.count("find") as u64;
+    assert!(reads < JOBS / 2, "{reads} reads");
+    assert_eq!(workshop.sum().await.unwrap(), (0..JOBS).sum::<u64>());
+}
+
 /// Counts the requests for ranges, and the records that they return.
 #[derive(Clone, Default)]
 struct RangeCounts(Arc<[AtomicUsize; 2]>);

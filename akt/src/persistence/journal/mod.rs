@@ -93,7 +93,7 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    /// Reads records for one entity, in a query that other entities share.
+    /// Reads records for one entity, in a query that other lookups share.
     pub(super) async fn find(
         &self,
         entity: EntityId,
@@ -130,14 +130,19 @@ impl Connection {
     }
 }
 
-/// Reads a group of records for each of several distinct entities.
+/// Reads several groups of records, which may overlap.
 fn find_groups(store: &dyn Store, groups: Vec<Vec<RecordId>>) -> StoreFuture<'_, Vec<Vec<Record>>> {
     Box::pin(async move {
-        let ids = groups.iter().flatten().cloned().collect();
+        let mut ids: Vec<_> = groups.iter().flatten().cloned().collect();
+        ids.sort_unstable();
+        ids.dedup();
         let found = store.find(ids).await?.into_iter();
-        let mut found: BTreeMap<_, _> = found.map(|record| (record.id(), record)).collect();
-        let take = |group: &Vec<RecordId>| group.iter().filter_map(|id| found.remove(id)).collect();
-        Ok(groups.iter().map(take).collect())
+        let found: BTreeMap<_, _> = found.map(|record| (record.id(), record)).collect();
+        let select = |group: &Vec<RecordId>| {
+            let records = group.iter().filter_map(|id| found.get(id));
+            records.cloned().collect()
+        };
+        Ok(groups.iter().map(select).collect())
     })
 }
 

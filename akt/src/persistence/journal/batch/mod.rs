@@ -48,6 +48,9 @@ type Caller<O> = oneshot::Sender<Result<O, StoreError>>;
 
 /// What a request passes to the store.
 pub(in crate::persistence) trait Input: Clone + Send + 'static {
+    /// Whether a batch may hold only one request of each entity.
+    const IS_EXCLUSIVE: bool = true;
+
     fn writes(&self) -> &[Write] {
         &[]
     }
@@ -71,6 +74,9 @@ impl Input for DueBy {}
 impl Input for RecordId {}
 
 impl Input for Vec<RecordId> {
+    // Each attempt of a grain's tasks reads its own record.
+    const IS_EXCLUSIVE: bool = false;
+
     fn involves(&self, entities: &HashSet<EntityId>) -> bool {
         self.iter().any(|record| entities.contains(&record.entity))
     }
@@ -88,7 +94,7 @@ impl Input for Vec<Write> {
     }
 }
 
-/// Each activation has at most one request here, which bounds the queue.
+/// Each activation, and each attempt of a task, has at most one request here, which bounds the queue.
 pub(in crate::persistence) struct Batcher<I, O> {
     store: Arc<dyn Store>,
     pulse: Arc<Pulse>,
@@ -545,7 +551,7 @@ impl<I: Input, O: Send + 'static> Batcher<I, O> {
             } else if let Some(later) = state.aside.later.get_mut(&request.entity) {
                 request.stall = Some(self.admission.stall());
                 later.push_back(request);
-            } else if running.entities.insert(request.entity.clone()) {
+            } else if running.entities.insert(request.entity.clone()) || !I::IS_EXCLUSIVE {
                 running.bytes += request.bytes;
                 running.slices |= request.slices;
                 requests.push(request);
