@@ -1,4 +1,4 @@
-//! Backlogs, collections, sagas and the schema check, on SQLite.
+//! Backlogs, collections, the stash, sagas and the schema check, on SQLite.
 
 use std::time::{Duration, Instant};
 
@@ -20,6 +20,7 @@ pub(crate) const WORKLOADS: &[Workload] = &[
     Workload::new("backlog_sends", 500, |items| backlog(Work::Sends, items)),
     Workload::new("log_pop", 500, |entries| pop(entries, 0)),
     Workload::new("log_pop_second", 500, |entries| pop(entries, 1)),
+    Workload::new("stash_durable", 100, state_change),
     Workload::new("saga_compensation", 100, compensation),
     Workload::new("check_schema", 1_000, check_schema),
 ];
@@ -87,6 +88,31 @@ impl Shop {
     }
 }
 
+#[grain(key = u32, name = "Lock", durable, states(Held, Free))]
+#[derive(Default)]
+struct Lock {
+    grants: u32,
+}
+
+#[handlers]
+impl Lock {
+    #[handler(in = Free)]
+    pub fn acquire(&mut self, ctx: &mut Ctx<Self>) {
+        self.grants += 1;
+        ctx.become_(LockState::Held);
+    }
+
+    #[handler]
+    pub fn release(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.become_(LockState::Free);
+    }
+
+    #[handler]
+    pub fn grants(&self) -> u32 {
+        self.grants
+    }
+}
+
 #[message]
 struct Job;
 
@@ -126,7 +152,8 @@ fn on_sqlite(measure: impl AsyncFnOnce(&Node, NodeBuilder) -> Duration) -> Durat
     let builder = || {
         let builder = Node::builder("sizes").read_env(false).handle_signals(false);
         let builder = builder.store(url.as_str());
-        builder.grain::<Shop>().task::<Job>().saga::<Order>()
+        let builder = builder.grain::<Shop>().grain::<Lock>();
+        builder.task::<Job>().saga::<Order>()
     };
     tokio::runtime::Runtime::new().unwrap().block_on(async {
         let node = builder().start().await.unwrap();
@@ -159,6 +186,25 @@ fn pop(entries: u32, kept: u32) -> Duration {
         let began = Instant::now();
         shop.pop(entries, kept).await.unwrap();
         began.elapsed() / entries
+    })
+}
+
+/// A lock passes to the oldest of its stashed requests, and gets a new one.
+fn state_change(stashed: u32) -> Duration {
+    on_sqlite(async |node, _| {
+        let lock = node.grain::<Lock>(0);
+        assert_eq!(lock.grants().await, Ok(0));
+        (0..stashed).for_each(|_| lock.acquire().tell().unwrap());
+        assert_eq!(lock.grants().await, Ok(0));
+
+        let changes = 500;
+        let began = Instant::now();
+        for _ in 0..changes {
+            lock.release().tell().unwrap();
+            lock.acquire().tell().unwrap();
+        }
+        assert_eq!(lock.grants().await, Ok(changes));
+        began.elapsed() / changes
     })
 }
 

@@ -49,7 +49,7 @@ enum Pattern {
     FirstAndDistant,
 }
 
-#[grain(key = u64, name = "Workshop", durable)]
+#[grain(key = u64, name = "Workshop", durable, states(Held, Free))]
 #[derive(Default)]
 struct Workshop {
     #[index]
@@ -106,6 +106,18 @@ impl Workshop {
     #[handler]
     pub fn sum(&self) -> u64 {
         self.sum
+    }
+
+    /// Appends a digit to the sum.
+    #[handler(in = Free)]
+    pub fn acquire(&mut self, digit: u64, ctx: &mut Ctx<Self>) {
+        self.sum = 10 * self.sum + digit;
+        ctx.become_(WorkshopState::Held);
+    }
+
+    #[handler]
+    pub fn release(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.become_(WorkshopState::Free);
     }
 
     #[handler]
@@ -269,6 +281,30 @@ async fn attempts_of_one_grain_share_their_reads() {
     let reads = log.count("find") as u64;
     assert!(reads < JOBS / 2, "{reads} reads");
     assert_eq!(workshop.sum().await.unwrap(), (0..JOBS).sum::<u64>());
+}
+
+#[tokio::test(start_paused = true)]
+async fn stash_keeps_its_order_and_does_not_hold_a_repeat() {
+    let node = observed(&MemoryStore::new(), &Log::default());
+    let node = node.start().await.unwrap();
+    let workshop = node.grain::<Workshop>(0);
+    workshop.acquire(1).tell().unwrap();
+    let keyed = [2, 2].map(|digit| workshop.acquire(digit).idempotency_key("k").into_future());
+    let release_twice = async {
+        settle().await;
+        for digit in 3..6 {
+            workshop.acquire(digit).tell().unwrap();
+        }
+        workshop.release().tell().unwrap();
+        workshop.release().tell().unwrap();
+    };
+    let (replies, ()) = tokio::join!(biased; join_all(keyed), release_twice);
+    assert_eq!(replies, [Ok(()), Ok(())]);
+
+    for expected in [12, 123, 1234, 12345] {
+        assert_eq!(workshop.sum().await, Ok(expected));
+        workshop.release().tell().unwrap();
+    }
 }
 
 /// Counts the requests for ranges, and the records that they return.

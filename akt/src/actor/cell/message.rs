@@ -260,6 +260,17 @@ impl dyn AnyMessage {
         result
     }
 
+    /// Returns `true` for a serialized call that has not been decoded.
+    pub(super) fn is_encoded(&mut self) -> bool {
+        self.without_context(|message| {
+            let Some(call) = message.take_inbound() else {
+                return false;
+            };
+            message.set_inbound(call);
+            true
+        })
+    }
+
     /// Returns `true` for the placeholder of a reminder or durable send.
     pub(super) fn is_stored_call(&mut self) -> bool {
         self.without_context(|message| {

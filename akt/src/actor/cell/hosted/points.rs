@@ -52,6 +52,12 @@ impl Turn<'_> {
         Next::Message
     }
 
+    /// Returns `true` if [`intercept`](Self::intercept) refuses asks, so that none may return to the stash without it.
+    #[inline]
+    pub(in crate::actor::cell) fn may_refuse_any_ask(&mut self) -> bool {
+        self.vtable().is_durable() && self.gate().is_some_and(|gate| gate.outage().is_some())
+    }
+
     /// Returns `true` if it has deferred or refused the message.
     #[inline]
     pub(in crate::actor::cell) fn intercept(

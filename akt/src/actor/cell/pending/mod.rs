@@ -351,8 +351,9 @@ impl Turn<'_> {
 
     /// Returns when delivering a message from the stash would do more than stash it again.
     fn trigger_of(&mut self, kept: &mut Deferred, options: HandlerOptions) -> Trigger {
-        // In any state, a delivery drops a tick whose timer was canceled, and may involve the gate.
-        if kept.origin.timer != 0 || self.vtable().is_durable() {
+        // In any state, a delivery drops a tick whose timer was canceled. A call that is still encoded is for the
+        // gate, which may by then have a reply for its key, or another stored call for its placeholder.
+        if kept.origin.timer != 0 || kept.message.is_encoded() {
             return Trigger::ALWAYS;
         }
         let mut trigger = Trigger {
@@ -376,7 +377,7 @@ impl Turn<'_> {
         let can_defer = self
             .work_if_any()
             .is_some_and(|work| work.backlog.can_defer_ready(state, time::now));
-        if !can_defer || self.expects_refused() {
+        if !can_defer || self.expects_refused() || self.may_refuse_any_ask() {
             return false;
         }
         let limit = self.stash_limit();
