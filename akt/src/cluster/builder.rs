@@ -122,10 +122,10 @@ impl ClusterBuilder {
 
     /// States the application's version, such as `env!("CARGO_PKG_VERSION")` or a commit hash.
     ///
-    /// A projection that is rebuilt during a rolling upgrade runs on only one version. akt also
-    /// reports it in [`Member::app_version`](crate::cluster::Member::app_version), the admin
-    /// server's members table and the metric `akt_build_info`. It must have 1 to 128 bytes and no
-    /// control characters.
+    /// A projection that is rebuilt during a rolling upgrade runs on only one version. Without this
+    /// setting, each executable is a version of its own. akt also reports the version in
+    /// [`Member::app_version`](crate::cluster::Member::app_version), the admin server's members table
+    /// and the metric `akt_build_info`. It must have 1 to 128 bytes and no control characters.
     pub fn app_version(mut self, version: impl Into<String>) -> Self {
         Arc::make_mut(&mut self.settings.metadata).insert(APP_VERSION.to_owned(), version.into());
         self

@@ -11,7 +11,7 @@ use crate::base::is_simulated;
 use crate::dispatch::task;
 
 /// Returns `None` if the executable cannot be read. A process reads it only once.
-pub(super) async fn id() -> Option<u64> {
+pub(crate) async fn id() -> Option<u64> {
     static ID: LazyLock<Option<u64>> = LazyLock::new(|| digest().ok());
 
     // A simulation must not depend on the build, or on another thread.

@@ -46,7 +46,7 @@ pub(crate) mod client;
 pub(crate) mod directory;
 #[cfg(feature = "persistence")]
 pub(crate) mod durable;
-mod executable;
+pub(crate) mod executable;
 mod field_labels;
 mod first_grain;
 mod handle;

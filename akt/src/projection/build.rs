@@ -103,7 +103,7 @@ impl KeySuffix {
     };
 }
 
-/// The hash of an `app_version`.
+/// The hash of a node's `app_version`, or of its executable if it states none.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct AppVersion(pub(super) u64);
 

@@ -324,8 +324,9 @@ impl ProjectionHandle {
     /// Runs the setup again, and then handles all stored events from the start. Ends a pause or a
     /// halt. Use [`caught_up`](Self::caught_up) to wait for the result.
     ///
-    /// A build that starts during a rolling upgrade stays on the `app_version` whose oldest node started last, until
-    /// both are complete. If that version does not run the projection within 10 s, the newest one that does is used.
+    /// A build that starts during a rolling upgrade stays on the version whose oldest node started last, until
+    /// both are complete. A node's version is its `app_version`, or else its executable.
+    /// If that version does not run the projection within 10 s, the newest one that does is used.
     /// If all its nodes stop, the projection halts: rebuild it, or resume it to let other versions finish. An erased
     /// entity that has since written a snapshot counts as having deleted events.
     ///
@@ -374,7 +375,6 @@ impl ProjectionHandle {
         let kind = root.load(&*store).await?.kind;
         let offsets = seek::offsets_at(&*store, &kind, time).await;
         let offsets = offsets.map_err(StoreError::unwritten)?;
-        self.warn_if_unversioned();
         // One write cannot both replace the data and set offsets, so the projection stays paused
         // in between. It starts over if another command intervenes.
         loop {
@@ -419,17 +419,6 @@ impl ProjectionHandle {
             }
         }
         Ok(true)
-    }
-
-    /// Without versions, a rebuild cannot tell whether the members run the same code.
-    fn warn_if_unversioned(&self) {
-        let members = self.all.cluster.members();
-        if members.len() > 1 && members.iter().all(|member| member.app_version().is_none()) {
-            tracing::warn!(
-                projection = ?self.name,
-                "no member sets `app_version`, so a rebuild during a rolling upgrade may run old code"
-            );
-        }
     }
 
     /// Moves a paused build to `offsets`, and resumes it. Returns `false` if it was replaced or
@@ -485,7 +474,6 @@ impl ProjectionHandle {
         match command {
             Command::Rebuild | Command::ForceRebuild => {
                 let root = self.root();
-                self.warn_if_unversioned();
                 if command == Command::Rebuild {
                     root.check_history(store).await?;
                     root.check_setup(store).await?;
@@ -623,6 +611,7 @@ pub(super) fn rebuilt_as(record: &Record, generation: Generation) -> Control {
     Control {
         build: Some(build),
         runners: control.runners.clone(),
+        executables: control.executables.clone(),
         owners: control.owners.clone(),
         ..Control::default()
     }

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 
-use super::build::{Build, Generation, KeySuffix, VersionPin};
+use super::build::{AppVersion, Build, Generation, KeySuffix, VersionPin};
 use super::history;
 use super::page::{SlicePosition, position};
 use super::parts::root_name;
@@ -28,6 +28,10 @@ use crate::persistence::store::{
 
 /// The key of [`Control::abandoned_since`] in the stored map of failures. No slice and no [`Build`] has it.
 const ABANDONED_KEY: u16 = 0x7fff;
+
+/// An entry of [`Control::executables`] is stored among the runners, as the node's ID, this character and the
+/// hash in hexadecimal. No node's ID contains it.
+const EXECUTABLE_SEPARATOR: char = '=';
 
 /// The numbers are part of the stored format.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -46,6 +50,8 @@ pub(super) struct Control {
     pub(super) build: Option<Build>,
     /// The IDs of the nodes that run the projection.
     pub(super) runners: BTreeSet<String>,
+    /// The executable of each node that has the projection and no `app_version`, even if a pin keeps it from running.
+    pub(super) executables: BTreeMap<String, AppVersion>,
     /// The runner that may handle each slice.
     pub(super) owners: BTreeMap<u16, String>,
     /// For each slice, the position that failed last and the one that an operator chose to skip.
@@ -73,6 +79,10 @@ impl Control {
         if let Some(since) = copy.abandoned_since {
             copy.failures.insert(ABANDONED_KEY, since);
         }
+        for (node, AppVersion(hash)) in copy.executables {
+            copy.runners
+                .insert(format!("{node}{EXECUTABLE_SEPARATOR}{hash:x}"));
+        }
         format::encode(&(
             copy.mode as u8,
             copy.is_set_up,
@@ -85,7 +95,7 @@ impl Control {
     }
 
     fn decode(stored: &[u8]) -> Result<Self, String> {
-        let (mode, is_set_up, runners, owners, mut failures, skips, last_error): (
+        let (mode, is_set_up, mut runners, owners, mut failures, skips, last_error): (
             u8,
             _,
             _,
@@ -101,6 +111,7 @@ impl Control {
             is_set_up,
             build: Build::take_from(&mut failures),
             abandoned_since: failures.remove(&ABANDONED_KEY),
+            executables: take_executables(&mut runners)?,
             runners,
             owners,
             failures,
@@ -187,6 +198,22 @@ impl Control {
     }
 }
 
+/// Removes the entries of [`Control::executables`] from the stored set of runners.
+fn take_executables(
+    runners: &mut BTreeSet<String>,
+) -> Result<BTreeMap<String, AppVersion>, String> {
+    let mut executables = BTreeMap::new();
+    for entry in std::mem::take(runners) {
+        if let Some((node, hash)) = entry.split_once(EXECUTABLE_SEPARATOR) {
+            let hash = u64::from_str_radix(hash, 16).map_err(|error| error.to_string())?;
+            executables.insert(node.to_owned(), AppVersion(hash));
+        } else {
+            runners.insert(entry);
+        }
+    }
+    Ok(executables)
+}
+
 pub(super) struct Record {
     pub(super) name: String,
     pub(super) kind: String,
@@ -270,5 +297,25 @@ impl Record {
             .iter()
             .map(|(&slice, &position)| SlicePosition { slice, position });
         all.filter(|at| position(&self.offsets, at.slice) < at.position)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn golden_file_with_an_executable_is_read_and_written() {
+        const NODE: &str = "127.0.0.1:7000#1f";
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../tests/compat/projection-executables-1.bin"
+        );
+        let stored = std::fs::read(path).unwrap();
+        let control = Control::decode(&stored).unwrap();
+        let executable = (NODE.to_owned(), AppVersion(0xfedc_ba98_7654_3210));
+        assert_eq!(control.runners, BTreeSet::from([NODE.to_owned()]));
+        assert_eq!(control.executables, BTreeMap::from([executable]));
+        assert_eq!(control.encode().unwrap(), stored);
     }
 }

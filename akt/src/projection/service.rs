@@ -10,13 +10,13 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::backfill::Backfiller;
-use super::build::{self, Build, Generation, PartKeys};
+use super::build::{self, AppVersion, Build, Generation, PartKeys};
 use super::handler::{Definition, Options};
 use super::heads::Heads;
 use super::page::{SlicePosition, position};
 use super::parts::SEPARATOR;
 use super::record::{Control, Record};
-use super::runner::Runner;
+use super::runner::{Runner, local_executable};
 use super::stall::Backlog;
 use super::{Added, ProjectionError, abandoned, identity, import};
 use crate::actor::call::origin::Origin;
@@ -35,6 +35,7 @@ use crate::persistence::store::{
     PollRead, PollResult, Positions, ProjectionChange, SLICES, SaveOutcome, Statement, bounded,
     retry_at_start, unix_millis,
 };
+use crate::remote::NodeId;
 use crate::system::{ActorSystem, Phase};
 
 /// The projections that a system runs.
@@ -141,6 +142,8 @@ pub(crate) struct Registered {
     pub(super) cluster: Cluster,
     pub(super) store: Arc<dyn Store>,
     pub(super) record: Record,
+    /// This node's entry in [`Control::executables`].
+    pub(super) executable: Option<AppVersion>,
 }
 
 impl Definition {
@@ -154,7 +157,8 @@ impl Definition {
         let program = identity::program(cluster.system(), &definitions, added);
         let mut all = Vec::new();
         for definition in definitions {
-            all.push(definition.register(cluster).await?);
+            let executable = local_executable(cluster).await;
+            all.push(definition.register(cluster, executable).await?);
         }
         if let Some(store) = all.first().map(|it| Arc::clone(&it.store)) {
             Box::pin(identity::record(&*store, &program)).await;
@@ -162,9 +166,10 @@ impl Definition {
         Ok(all)
     }
 
-    fn register(
+    pub(super) fn register(
         self,
         cluster: &Cluster,
+        executable: Option<AppVersion>,
     ) -> BoxFuture<'static, Result<Registered, ProjectionError>> {
         let cluster = cluster.clone();
         Box::pin(async move {
@@ -176,25 +181,39 @@ impl Definition {
             let system = cluster.system();
             let should_retry = |error: &ProjectionError| matches!(error, ProjectionError::Store(error) if startup::should_retry(system, error));
             let options = &self.options;
-            let record = retry_at_start(should_retry, || prepare(system, options)).await?;
+            let record =
+                retry_at_start(should_retry, || prepare(&cluster, options, executable)).await?;
             let store = Arc::clone(&Journal::of(system).connect().await?.store);
             Ok(Registered {
                 record,
                 definition: self,
                 cluster,
                 store,
+                executable,
             })
         })
     }
 }
 
 /// Opens the store, and records that the projection has started. This is safe to repeat.
-async fn prepare(system: &ActorSystem, options: &Options) -> Result<Record, ProjectionError> {
+async fn prepare(
+    cluster: &Cluster,
+    options: &Options,
+    executable: Option<AppVersion>,
+) -> Result<Record, ProjectionError> {
+    let system = cluster.system();
     let store = Arc::clone(&Journal::of(system).connect().await?.store);
     if options.uses_sql {
         require_sql(&*store, options.name).await?;
     }
-    note_release(&*store, options, system.wall_time()).await?;
+    note_release(
+        &*store,
+        options,
+        system.wall_time(),
+        cluster.local_node(),
+        executable,
+    )
+    .await?;
     let record = import::load_checked(&*store, options, system.wall_time()).await?;
     build::mark_started(&*store, options.name).await?;
     Ok(record)
@@ -202,21 +221,31 @@ async fn prepare(system: &ActorSystem, options: &Options) -> Result<Record, Proj
 
 /// Records whether the release that has started last has a setup, for the nodes that control the projection.
 /// Also gives a part of version 0.1 its own keys, since no such node can handle an event that is written after `now`.
+///
+/// The node's executable is recorded before its start returns, because its program may request a rebuild at once.
 async fn note_release(
     store: &dyn Store,
     options: &Options,
     now: SystemTime,
+    node: NodeId,
+    executable: Option<AppVersion>,
 ) -> Result<(), ProjectionError> {
     // Whether a write commits or loses to another node's, the next load shows the result.
     loop {
         let mut record = load_or_create(store, options).await?;
-        let stored = record.control.build;
+        let stored = record.control.clone();
+        if let Some(executable) = executable {
+            record
+                .control
+                .executables
+                .insert(node.to_string(), executable);
+        }
         if let Some(build) = &mut record.control.build {
             let part_keys = PartKeys::new(&record.name, unix_millis(now));
             build.lacks_setup = options.lacks_setup();
             build.part_keys = build.part_keys.or(part_keys);
         }
-        if record.control.build == stored {
+        if record.control == stored {
             return Ok(());
         }
         let change = ProjectionChange::Update {

@@ -1,9 +1,16 @@
 //! Rebuilds while two versions of an application run.
 
+use akt::node::NodeBuilder;
 use akt::testkit::sim::Simulation;
-use akt_tests::support::Warnings;
 
 use crate::projection::fixtures::*;
+
+fn member(store: &MemoryStore, seed: Option<&Node>) -> NodeBuilder {
+    builder(store.clone())
+        .listen("127.0.0.1:0")
+        .seeds(seed.map(|seed| seed.cluster().local_node().addr))
+        .identity(Identity::development("a phrase that the tests share").unwrap())
+}
 
 async fn join(
     store: &MemoryStore,
@@ -11,11 +18,7 @@ async fn join(
     seed: Option<&Node>,
     projection: Projection<String, Change>,
 ) -> Node {
-    let builder = builder(store.clone())
-        .app_version(version)
-        .listen("127.0.0.1:0")
-        .seeds(seed.map(|seed| seed.cluster().local_node().addr))
-        .identity(Identity::development("a phrase that the tests share").unwrap());
+    let builder = member(store, seed).app_version(version);
     builder.projection(projection).start().await.unwrap()
 }
 
@@ -134,22 +137,22 @@ fn old_version_rebuilds_only_while_no_new_node_has_the_projection() {
     assert_eq!(new.of("a"), [1]);
 }
 
-#[test]
-fn rebuild_warns_only_in_a_cluster_without_versions() {
-    for (nodes, version, count) in [(1, None, 0), (2, Some("1"), 0), (2, None, 1)] {
-        let warnings = Warnings::capture();
-        let mut sim = Simulation::new(1, nodes, move |_, node| {
-            let projection = Seen::default().projection();
-            let node = node.grain::<Account>().projection(projection);
-            match version {
-                Some(version) => node.app_version(version),
-                None => node,
-            }
-        });
-        sim.start_all();
-        sim.run_for(secs(3));
-        sim.run_on(0, rebuild);
-        let log = warnings.take();
-        assert_eq!(log.matches("`app_version`").count(), count, "{log}");
+#[tokio::test]
+async fn nodes_of_one_executable_share_a_rebuild_beside_another_program() {
+    let store = MemoryStore::new();
+    let seen = Seen::default();
+    let unversioned = |seed| member(&store, seed).projection(seen.projection());
+    let first = unversioned(None).start().await.unwrap();
+    let second = unversioned(Some(&first)).start().await.unwrap();
+    // It starts last, so a build would wait for it if it counted as a version.
+    let other = member(&store, Some(&first)).start().await.unwrap();
+    let projection = first.projection("p");
+    deposit(&first, "a", [1]).await;
+    caught_up(&projection).await;
+    projection.force_rebuild().await.unwrap();
+    caught_up(&projection).await;
+    status(&projection, |status| status.nodes.len() == 2).await;
+    for node in [other, second, first] {
+        node.shutdown().await;
     }
 }

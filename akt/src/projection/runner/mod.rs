@@ -29,7 +29,8 @@ use tokio::sync::watch;
 use self::detached::Detached;
 use self::lag::Lag;
 use self::retry::Retry;
-use super::build::{Build, Generation, store_id};
+pub(super) use self::versions::local_executable;
+use super::build::{AppVersion, Build, Generation, store_id};
 use super::handler::Definition;
 use super::heads::Heads;
 use super::page::{self, Page, SlicePosition, position};
@@ -55,6 +56,8 @@ pub(super) struct Runner {
     store: Arc<dyn Store>,
     /// This node's ID.
     node: String,
+    /// This node's entry in the record's executables.
+    executable: Option<AppVersion>,
     /// May be outdated at any time. That is safe, because the store rejects a write that is based
     /// on an outdated version or offset.
     record: Record,
@@ -72,7 +75,7 @@ pub(super) struct Runner {
     heads: Heads,
     /// Changes when this node has changed a projection's record, or is shutting down.
     signal: watch::Receiver<()>,
-    /// Since when each runner in the record has not been a member.
+    /// Since when each node in the record has not been a member.
     absent: BTreeMap<String, Instant>,
     /// Set while the setup waits for a version pin. From this time on, an older version may be pinned.
     pin_deadline: Option<Instant>,
@@ -107,6 +110,7 @@ impl Runner {
             waits_for_root: registered.definition.options.root.is_some(),
             definition: Arc::new(registered.definition),
             node: registered.cluster.local_node().to_string(),
+            executable: registered.executable,
             cluster: registered.cluster,
             store: registered.store,
             seen_build: set_up_build(&registered.record),

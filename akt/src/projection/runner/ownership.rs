@@ -54,7 +54,7 @@ impl Runner {
         loop {
             self.update_retries();
             let mut control = self.record.control.clone();
-            self.update_runners(&mut control.runners, is_stopping);
+            self.update_runners(&mut control, is_stopping);
             control.abandoned_since = None;
             self.apply_version_pin(&mut control);
             self.add_failures(&mut control);
@@ -94,9 +94,14 @@ impl Runner {
         Ok(outcome)
     }
 
-    /// Removes runners that have not been members for a while. The delay covers a node that has just
+    /// Removes the nodes that have not been members for a while. The delay covers a node that has just
     /// joined, and that gossip has not announced yet.
-    fn update_runners(&mut self, runners: &mut BTreeSet<String>, is_stopping: bool) {
+    fn update_runners(&mut self, control: &mut Control, is_stopping: bool) {
+        let Control {
+            runners,
+            executables,
+            ..
+        } = control;
         let now = time::now();
         let members = self.cluster.members();
         // A withdrawn node reaches the store, but its handlers may not reach every grain. So it runs
@@ -109,17 +114,24 @@ impl Runner {
         };
         let hosts = members.iter().filter(|member| may_run(&member.exclusion));
         let members: BTreeSet<_> = hosts.map(|member| member.node.to_string()).collect();
-        self.absent
-            .retain(|node, _| runners.contains(node) && !members.contains(node));
-        runners.retain(|node| {
+        self.absent.retain(|node, _| {
+            (runners.contains(node) || executables.contains_key(node)) && !members.contains(node)
+        });
+        let mut stays = |node: &String| {
             members.contains(node)
                 || now < *self.absent.entry(node.clone()).or_insert(now) + PROJECTION_TAKEOVER_DELAY
-        });
+        };
+        runners.retain(&mut stays);
+        executables.retain(|node, _| stays(node));
         // The others would remove an excluded node again and again.
         if is_stopping || !may_run(&self.cluster.snapshot().exclusion) {
             runners.remove(&self.node);
+            executables.remove(&self.node);
         } else {
             runners.insert(self.node.clone());
+            if let Some(executable) = self.executable {
+                executables.insert(self.node.clone(), executable);
+            }
         }
     }
 

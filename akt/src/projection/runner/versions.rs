@@ -1,4 +1,7 @@
-//! Keeps a build that starts during a rolling upgrade on one `app_version`.
+//! Keeps a build that starts during a rolling upgrade on one version.
+//!
+//! A node's version is its `app_version`. A node without one enters its executable in the projection's record
+//! instead, so the executable of a program that lacks the projection does not count.
 //!
 //! The version is pinned before the setup. A node with another version removes itself from the
 //! runners, so the assignment of slices need not know the pin.
@@ -8,8 +11,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::Runner;
-use crate::base::time;
-use crate::cluster::Member;
+use crate::base::{is_simulated, time};
+use crate::cluster::{Cluster, Member};
+use crate::grain::executable;
 use crate::persistence::store::{bounded, unix_millis};
 use crate::projection::build::{AppVersion, VersionPin};
 use crate::projection::record::{Control, Mode, StoredError};
@@ -19,20 +23,48 @@ use crate::wire::stable_id;
 /// How long a build waits for a runner of the newest version, which may not have the projection.
 const RUNNER_WAIT: Duration = Duration::from_secs(10);
 
-const ABANDONED: &str = "no node runs the `app_version` that began this build; rebuild the \
-    projection, or resume it to let other versions finish the build";
+const ABANDONED: &str = "no node runs the `app_version` or executable that began this build; \
+    rebuild the projection, or resume it to let other versions finish the build";
 
-fn version(member: &Member) -> AppVersion {
-    AppVersion(stable_id(member.app_version().unwrap_or_default()))
+/// Returns this node's entry in [`Control::executables`], or `None` if it needs none.
+pub(in crate::projection) async fn local_executable(cluster: &Cluster) -> Option<AppVersion> {
+    let local = cluster.local_node();
+    let states_version = |member: &Member| member.node == local && member.app_version().is_some();
+    if cluster.remote().is_none() || is_simulated() || cluster.members().iter().any(states_version)
+    {
+        return None;
+    }
+    // An executable that cannot be read may differ from every other one.
+    let id = executable::id().await;
+    Some(AppVersion(
+        id.unwrap_or_else(|| stable_id(&local.to_string())),
+    ))
+}
+
+/// Returns `None` for a member that states no version, and does not have the projection.
+fn version(member: &Member, executable: Option<AppVersion>) -> Option<AppVersion> {
+    match member.app_version() {
+        Some(stated) => Some(AppVersion(stable_id(stated))),
+        // The nodes of a simulation share one executable, on which the run must not depend.
+        None if executable.is_none() && is_simulated() => Some(AppVersion(stable_id(""))),
+        None => executable,
+    }
+}
+
+fn recorded_version(member: &Member, control: &Control) -> Option<AppVersion> {
+    let executable = control.executables.get(&member.node.to_string());
+    version(member, executable.copied())
 }
 
 /// Returns the members' versions, newest first. Versions have no order of their own, so the newest is
 /// the one whose oldest member started last.
-fn deployed_versions(members: &[Member]) -> Vec<AppVersion> {
+fn deployed_versions(members: &[Member], control: &Control) -> Vec<AppVersion> {
     let mut deployed = BTreeMap::<AppVersion, u64>::new();
     for member in members {
-        let since = deployed.entry(version(member)).or_insert(u64::MAX);
-        *since = member.node.incarnation.min(*since);
+        if let Some(version) = recorded_version(member, control) {
+            let since = deployed.entry(version).or_insert(u64::MAX);
+            *since = member.node.incarnation.min(*since);
+        }
     }
     let mut versions: Vec<_> = deployed.keys().copied().collect();
     versions.sort_by_key(|version| Reverse(deployed.get(version).copied()));
@@ -56,7 +88,7 @@ impl Runner {
     /// Returns `None` if the build needs no pin, or must wait for one.
     fn choose_version(&mut self, control: &Control) -> Option<AppVersion> {
         let members = self.cluster.members();
-        let mut versions = deployed_versions(&members);
+        let mut versions = deployed_versions(&members, control);
         if versions.len() < 2 {
             self.pin_deadline = None;
             return None;
@@ -69,7 +101,8 @@ impl Runner {
         }
         versions.into_iter().find(|candidate| {
             members.iter().any(|member| {
-                version(member) == *candidate && control.runners.contains(&member.node.to_string())
+                recorded_version(member, control) == Some(*candidate)
+                    && control.runners.contains(&member.node.to_string())
             })
         })
     }
@@ -77,9 +110,9 @@ impl Runner {
     fn has_other_version(&self, pin: VersionPin) -> bool {
         let local = self.cluster.local_node();
         let members = self.cluster.members();
-        members
-            .iter()
-            .any(|member| member.node == local && version(member) != pin.version)
+        members.iter().any(|member| {
+            member.node == local && version(member, self.executable) != Some(pin.version)
+        })
     }
 
     /// Removes the pin once the build and the upgrade are complete, or its version is gone.
@@ -92,7 +125,7 @@ impl Runner {
         let members = self.cluster.members();
         let is_upgraded = control.is_set_up
             && control.owns(&self.node, 0)
-            && members.iter().all(|member| version(member) == pin.version);
+            && deployed_versions(&members, control) == [pin.version];
         if !is_abandoned && !is_upgraded {
             return Ok(());
         }
@@ -117,5 +150,78 @@ impl Runner {
         }
         control.set_pin(None);
         self.replace(control, Vec::new()).await.map(drop)
+    }
+}
+
+#[cfg(all(test, feature = "testkit"))]
+mod tests {
+    #![allow(unreachable_pub, reason = "other nodes can only call a `pub` handler")]
+
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use akt_macros::{grain, handlers};
+
+    use super::*;
+    use crate::projection::{Feed, Projection};
+    use crate::testkit::sim::Simulation;
+
+    const KEYS: u64 = 20;
+    const SETTLE: Duration = Duration::from_secs(3);
+
+    #[grain(key = u64, name = "test.Lamp", durable(changes))]
+    #[derive(Default)]
+    struct Lamp {
+        is_on: bool,
+    }
+
+    #[handlers]
+    impl Lamp {
+        #[handler]
+        pub fn switch_on(&mut self) {
+            self.is_on = true;
+        }
+    }
+
+    /// Starts a node, and runs the projection there as if with `executable`. Returns its count of events.
+    fn start(sim: &mut Simulation, node: usize, executable: u64) -> Arc<AtomicU64> {
+        let handled = Arc::new(AtomicU64::new(0));
+        let count = Arc::clone(&handled);
+        sim.start(node);
+        sim.run_on(node, move |node| async move {
+            let projection = Projection::new("p", Feed::states::<Lamp>(), move |_, _| {
+                count.fetch_add(1, Ordering::Relaxed);
+                std::future::ready(Ok(()))
+            });
+            let definition = projection.into_definitions().remove(0);
+            let registered = definition.register(node.cluster(), Some(AppVersion(executable)));
+            registered.await.unwrap().start().unwrap();
+        });
+        sim.run_for(SETTLE);
+        handled
+    }
+
+    #[test]
+    fn rebuild_runs_on_the_nodes_of_the_newest_executable() {
+        for second_executable in [1, 2] {
+            let mut sim = Simulation::new(1, 2, |_, node| node.grain::<Lamp>());
+            let first = start(&mut sim, 0, 1);
+            sim.run_on(0, |node| async move {
+                for key in 0..KEYS {
+                    node.grain::<Lamp>(key).switch_on().await.unwrap();
+                }
+                node.projection("p").caught_up().await.unwrap();
+            });
+            let second = start(&mut sim, 1, second_executable);
+            first.store(0, Ordering::Relaxed);
+
+            sim.run_on(0, |node| async move {
+                node.projection("p").force_rebuild().await.unwrap();
+                node.projection("p").caught_up().await.unwrap();
+            });
+            let [first, second] = [first, second].map(|count| count.load(Ordering::Relaxed));
+            assert_eq!(first + second, KEYS);
+            assert_eq!(first == 0, second_executable == 2, "{first} and {second}");
+        }
     }
 }
