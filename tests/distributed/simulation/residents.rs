@@ -200,3 +200,46 @@ fn deletion_takes_a_grain_off_the_control_log_once_there_is_a_quorum() {
         assert_eq!(active(&sim), 2, "after a restart, {has_quorum}");
     }
 }
+
+#[test]
+fn purge_through_another_node_needs_a_quorum_only_for_a_listed_grain() {
+    const LISTED: u64 = 0;
+    const UNLISTED: u64 = 1;
+    let mut sim = Simulation::new(seed(), 5, |index, node| match index {
+        0 => node.data_dir("data").grain::<Sensor>(),
+        _ => node.data_dir("data"),
+    });
+    sim.start_all();
+    sim.run_on(0, |node| async move {
+        for key in [LISTED, UNLISTED] {
+            node.grain::<Sensor>(key).keep(true, false).await.unwrap();
+        }
+        node.grains()
+            .keep_alive::<ListedSensor>(&LISTED, true)
+            .await
+            .unwrap();
+    });
+    voters(&mut sim, 0, 5);
+    (2..5).for_each(|node| sim.kill(node));
+    sim.run_for(15 * SECOND);
+
+    let purge = |sim: &mut Simulation, key: u64| {
+        sim.run_on(1, move |node| async move {
+            let entity = node.stored::<Sensor>().entity(&key).unwrap();
+            entity
+                .purge()
+                .await
+                .map(drop)
+                .map_err(|error| error.to_string())
+        })
+    };
+    assert_eq!(purge(&mut sim, UNLISTED), Ok(()));
+    let error = purge(&mut sim, LISTED).unwrap_err();
+    assert!(error.contains("may be kept alive"), "{error}");
+
+    sim.start_all();
+    sim.run_for(20 * SECOND);
+    assert_eq!(purge(&mut sim, LISTED), Ok(()));
+    sim.run_for(5 * SECOND);
+    assert_eq!(active(&sim), 0);
+}

@@ -165,7 +165,30 @@ impl Request for Unlisted {
     type Response = ();
 }
 
+/// Asks a grain's owner whether its copy of the list has the grain. The response is `None` if it has no copy.
+#[derive(Serialize, Deserialize)]
+struct IsListed {
+    kind: KindId,
+    key: Bytes,
+}
+
+impl Request for IsListed {
+    const NAME: &'static str = "akt.keep_alive.is_listed";
+    type Response = Option<bool>;
+}
+
+/// Returns `None` unless this node has a copy of the kind's list.
+fn is_in_copy(service: &Service, kind: KindId, key: &[u8]) -> Option<bool> {
+    let copy = service.hosts.get(&kind)?.kept()?;
+    Some(copy.keys.read().is_listed(key))
+}
+
 pub(in crate::grain) fn serve(remote: &Remote, service: Weak<Service>) {
+    let queried = Weak::clone(&service);
+    remote.handle(move |_, request: IsListed| {
+        let service = queried.upgrade();
+        std::future::ready(service.and_then(|it| is_in_copy(&it, request.kind, &request.key)))
+    });
     remote.handle(move |_, request: Unlisted| {
         if let Some(service) = service.upgrade() {
             change_copy(&service, request.kind, request.key, false);
@@ -191,23 +214,17 @@ async fn notify_owner(service: &Service, request: Unlisted) {
     }
 }
 
-/// Takes a grain off the list if it is on it. Any other grain needs no quorum.
+/// Takes a grain off the list if it is on it. Any other grain needs no quorum, if this node hosts its kind or can
+/// reach its owner.
 #[cfg(feature = "persistence")]
 pub(in crate::grain) async fn end(
     service: Arc<Service>,
     kind: KindId,
     key: &[u8],
 ) -> Result<(), OperationError> {
-    let listed = match service.hosts.get(&kind).and_then(|host| host.kept()) {
-        Some(copy) => Some(Ok(copy.keys.read().is_listed(key))),
-        None => time::within(PROPAGATION, is_listed(&service, kind, key)).await,
-    };
-    let Some(Ok(is_kept)) = listed else {
-        tracing::warn!(
-            ?kind,
-            "deleting a grain without a quorum; if it is kept alive, delete it again later"
-        );
-        return Ok(());
+    let is_kept = match is_in_copy(&service, kind, key) {
+        Some(is_listed) => is_listed,
+        None => ask_if_listed(&service, kind, key).await?,
     };
     if is_kept {
         set_listed(service, kind, KeyBytes::unchecked(key), false).await?;
@@ -215,8 +232,33 @@ pub(in crate::grain) async fn end(
     Ok(())
 }
 
+/// Finds out whether a grain is on the list, on a node that has no copy.
 #[cfg(feature = "persistence")]
-async fn is_listed(service: &Service, kind: KindId, key: &[u8]) -> Result<bool, OperationError> {
+async fn ask_if_listed(
+    service: &Service,
+    kind: KindId,
+    key: &[u8],
+) -> Result<bool, OperationError> {
+    if let Some(Ok(is_listed)) = time::within(PROPAGATION, is_in_log(service, kind, key)).await {
+        return Ok(is_listed);
+    }
+    let coordinator = service.coordinator();
+    let owner = coordinator.view().layout.owner(kind, key);
+    if let Some(owner) = owner
+        && let Some(remote) = coordinator.cluster.remote()
+    {
+        let key = Bytes::copy_from_slice(key);
+        let reply = remote.request(owner.addr, &IsListed { kind, key });
+        if let Some(Ok(Some(is_listed))) = time::within(PROPAGATION, reply).await {
+            return Ok(is_listed);
+        }
+    }
+    // Only the log can tell now, so this waits for a quorum, or fails.
+    is_in_log(service, kind, key).await
+}
+
+#[cfg(feature = "persistence")]
+async fn is_in_log(service: &Service, kind: KindId, key: &[u8]) -> Result<bool, OperationError> {
     let control = service.coordinator().cluster.control();
     // A query would found a log in a cluster that needs none.
     if !control.knows_leader() {

@@ -384,7 +384,7 @@ impl DurableGrains for DurableService {
                 super::directory::keep_alive::end(service, KindId::of(&entity.kind), &entity.key);
             ended.await.map_err(|error| {
                 unavailable(format!(
-                    "the grain is kept alive, and turning that off failed: {error}"
+                    "the grain may be kept alive, and turning that off failed: {error}"
                 ))
             })
         })
