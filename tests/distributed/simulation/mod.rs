@@ -42,6 +42,7 @@ mod start_hooks;
 mod stores;
 mod subscribers;
 mod transactions;
+mod wakeups;
 mod weights;
 
 const SECOND: Duration = Duration::from_secs(1);

@@ -48,6 +48,7 @@ use super::handoff::NO_HOST;
 use super::proto::{Request, Response};
 use super::service::Service;
 use crate::actor::call::kind::CallKind;
+use crate::actor::remoting::transport::OnDone;
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StoreError};
 use crate::base::join::join_all;
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
@@ -310,7 +311,7 @@ impl DurableGrains for DurableService {
                     yield_now().await;
                     let entities = std::mem::take(&mut *self.waking.lock());
                     for entity in entities {
-                        wake(&service, &entity.kind, &entity.key, None);
+                        wake(&service, &entity.kind, &entity.key, Box::new(OnDone(|| ())));
                     }
                 });
             }
@@ -338,7 +339,7 @@ impl DurableGrains for DurableService {
             durable: self,
             entity: entity.clone(),
         };
-        wake(&service, &entity.kind, &entity.key, Some(Box::new(again)));
+        wake(&service, &entity.kind, &entity.key, Box::new(again));
     }
 
     fn task_changed(&self, entity: &EntityId, name: &[u8], event: TaskEvent) {
@@ -457,7 +458,9 @@ fn now(service: &Service) -> u64 {
 }
 
 /// Activates a grain on whichever node owns it, and tells it to read its due records.
-fn wake(service: &Service, kind: &str, key: &[u8], sink: Option<Box<dyn ReplySink>>) {
+///
+/// A wakeup is an ask. A tell that is lost would count as a dead letter, although the store keeps the records.
+fn wake(service: &Service, kind: &str, key: &[u8], sink: Box<dyn ReplySink>) {
     // The records stay in the store until a host's scan finds them, so this is no dead letter.
     if has_no_host(service, KindId::of(kind), key) {
         let system = service.coordinator().cluster.system();
@@ -466,7 +469,7 @@ fn wake(service: &Service, kind: &str, key: &[u8], sink: Option<Box<dyn ReplySin
         }
         return;
     }
-    let call = InboundCall::bare(CallKind::Wake { now: now(service) }).with_sink(sink);
+    let call = InboundCall::bare(CallKind::Wake { now: now(service) }).with_sink(Some(sink));
     service.call(service.coordinator().me, KindId::of(kind), key, call);
 }
 

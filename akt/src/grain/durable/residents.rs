@@ -254,7 +254,7 @@ impl Kind<'_> {
         {
             let waking = waking.clone();
             let done = Box::new(OnDone(move || drop(waking)));
-            wake(self.service, self.host.name(), key, Some(done));
+            wake(self.service, self.host.name(), key, done);
         }
         drop(waking);
         time::within(PAUSE, woken.recv()).await;

@@ -199,8 +199,7 @@ async fn scan(
         claimed.keys.sort();
         claimed.keys.dedup();
         for key in claimed.keys {
-            // An ask, as in a backlog, so that the wakeup is admitted and routed in the same way.
-            wake(service, kind, &key, Some(Box::new(OnDone(|| ()))));
+            wake(service, kind, &key, Box::new(OnDone(|| ())));
         }
         return Ok(claimed.next.unwrap_or(NEVER));
     }
@@ -209,7 +208,7 @@ async fn scan(
     for (key, unanswered) in wakeups.add_full_page(claimed.keys) {
         let waking = waking.clone();
         let done = OnDone(move || drop((unanswered, waking)));
-        wake(service, kind, &key, Some(Box::new(done)));
+        wake(service, kind, &key, Box::new(done));
     }
     drop(waking);
     if wakeups.must_wait() {
