@@ -3,12 +3,14 @@
 //! Announcements carry absolute counts, so they can be repeated. The first one to a member is a
 //! reset, which makes both sides send everything. That also repairs the case in which only one of
 //! them had marked the other down.
+//!
+//! Every announced subscription is kept. The limits of the subscriber's own node bound their number.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use crate::base::limits::{PUBSUB_INTERESTS, SERVICE_BATCH_BYTES};
+use crate::base::limits::{PUBSUB_ANNOUNCEMENT_BACKLOG, SERVICE_BATCH_BYTES};
 use crate::cluster::service::framing::Reader;
 use crate::pattern::topic::relay::{Change, Filter};
 use crate::pubsub::outbox::Outbox;
@@ -97,11 +99,6 @@ impl Directory {
         let mut listing = self.listings.remove(&interest).unwrap_or_default();
         if subscribers.count == 0 {
             listing.nodes.remove(&node);
-        } else if node != self.me
-            && listing.nodes.is_empty()
-            && self.listings.len() >= PUBSUB_INTERESTS
-        {
-            tracing::warn!(%node, ?interest, "too many cluster subscriptions; ignoring one");
         } else {
             listing.nodes.insert(node, subscribers);
         }
@@ -127,13 +124,15 @@ impl Directory {
         }
         self.set(self.me, interest.clone(), subscribers);
         self.revision += 1;
+        // A reset announces every local interest, so its own backlog must not cause another one.
+        let longest_backlog = self.listings.len() + PUBSUB_ANNOUNCEMENT_BACKLOG;
         for peer in self
             .peers
             .values_mut()
             .filter(|peer| peer.status != Status::Absent)
         {
             // A reset replaces the backlog of a peer that is far behind.
-            peer.must_reset |= peer.changed.len() >= PUBSUB_INTERESTS;
+            peer.must_reset |= peer.changed.len() >= longest_backlog;
             if !peer.must_reset {
                 peer.changed.insert(interest.clone());
             }
@@ -243,5 +242,40 @@ impl Directory {
             Status::Complete => peer.confirmed < revision.min(peer.revision),
         });
         lagging.map(|(node, _)| *node).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn subscription_of_a_member_is_kept_beside_a_million_others_until_it_ends() {
+        const OTHERS: u64 = 1 << 20;
+        let node = |incarnation| NodeId {
+            addr: ([127, 0, 0, 1], 1).into(),
+            incarnation,
+        };
+        let filter = Filter {
+            is_pattern: false,
+            subject: "news".into(),
+            group: None,
+        };
+        let interest = |type_id| Interest {
+            type_id,
+            filter: filter.clone(),
+        };
+        let mut directory = Directory::new(node(0));
+        let others = (0..OTHERS).map(|type_id| (interest(type_id), Listing::default()));
+        directory.listings = others.collect();
+
+        for (count, listings) in [(1, 1), (0, 0)] {
+            let subscribers = Subscribers {
+                count,
+                ..Subscribers::default()
+            };
+            directory.set(node(1), interest(OTHERS), subscribers);
+            assert_eq!(directory.matching(OTHERS, "news").count(), listings);
+        }
     }
 }

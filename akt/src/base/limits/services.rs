@@ -47,8 +47,9 @@ pub(crate) const PUBSUB_QUEUE_BYTES: usize = 32 << 20;
 /// Maximum serialized size of a published message, in bytes.
 pub(crate) const PUBSUB_MESSAGE_BYTES: usize = 8 << 20;
 
-/// Maximum number of distinct topics, patterns and groups that a node tracks for other nodes.
-pub(crate) const PUBSUB_INTERESTS: usize = 1 << 20;
+/// By how many entries the changes that wait for a member can outnumber the known topics, patterns and groups.
+/// Beyond that, the member gets all subscriptions again instead.
+pub(crate) const PUBSUB_ANNOUNCEMENT_BACKLOG: usize = 1 << 20;
 
 /// Number of recent message IDs that a node remembers. Set by `PubSubBuilder::dedup_window`.
 pub(crate) const PUBSUB_DEDUP_WINDOW: usize = 65_536;
