@@ -463,8 +463,11 @@ class Socket {
         };
         socket.onmessage = this.reader(socket);
         socket.onclose = ({ code, reason }) => {
-            if (code === CLOSE_SHUTDOWN.code && reason === CLOSE_SHUTDOWN.reason)
+            if (code === CLOSE_SHUTDOWN.code && reason === CLOSE_SHUTDOWN.reason) {
                 this.forgetUnansweredCalls(socket);
+                if (this.socket === socket && this.server)
+                    return this.disconnect(code, backoff(0));
+            }
             drop(code);
         };
         socket.onerror = () => drop();

@@ -734,7 +734,11 @@ class Socket {
     };
     socket.onmessage = this.reader(socket);
     socket.onclose = ({ code, reason }) => {
-      if (code === CLOSE_SHUTDOWN.code && reason === CLOSE_SHUTDOWN.reason) this.forgetUnansweredCalls(socket);
+      if (code === CLOSE_SHUTDOWN.code && reason === CLOSE_SHUTDOWN.reason) {
+        this.forgetUnansweredCalls(socket);
+        // The connection has worked, so this is no failure. A server that closes before `ready` still needs a backoff.
+        if (this.socket === socket && this.server) return this.disconnect(code, backoff(0));
+      }
       drop(code);
     };
     // Some runtimes report a failed handshake without a `close` event.

@@ -15,6 +15,7 @@ const routes = [
   route("onToken", "broadcast", "always"),
 ];
 const problem = (code, status, error) => ({ type: `urn:akt:${code}`, title: code, status, error });
+const SHUTDOWN = { code: 1001, reason: "the server is shutting down" };
 const codeOf = (call) => call.catch((error) => error.code);
 
 function setup(t, options = {}, settings = {}) {
@@ -84,14 +85,51 @@ test("a call without a key is retried only until it may have run", async (t) => 
 test("a call without a key is retried if a server that shuts down has not begun it", async (t) => {
   const { room, accept } = setup(t);
   const call = codeOf(room.plain());
-  (await accept()).onclose({ code: 1001, reason: "the server is shutting down" });
+  (await accept()).onclose(SHUTDOWN);
   const socket = await accept();
   socket.reply({ type: "result", value: "1" });
   assert.deepEqual(await call, { ok: true, value: 1n });
+});
 
-  const behindProxy = codeOf(room.plain());
-  socket.onclose({ code: 1001, reason: "" });
-  assert.equal(await behindProxy, "outcome-unknown");
+test("a call without a key is not retried after another close than that of a shutdown", async (t) => {
+  const { room, sockets, accept, advance } = setup(t);
+  // A proxy that shuts down sends the same code, but cannot know what has run.
+  for (const close of [{ ...SHUTDOWN, reason: "" }, { ...SHUTDOWN, code: 1006 }]) {
+    const call = codeOf(room.plain());
+    (await accept()).onclose(close);
+    assert.equal(await call, "outcome-unknown");
+    await advance(3000);
+  }
+  assert.deepEqual(sockets.map(({ sent }) => sent.length), [1, 1]);
+});
+
+test("a shutdown does not retry a call that is running on an earlier socket", async (t) => {
+  const { room, accept } = setup(t);
+  const running = codeOf(room.plain());
+  const first = await accept();
+  first.reply({ type: "closing" });
+  room.keyed();
+  (await accept()).onclose(SHUTDOWN);
+  const third = await accept();
+  first.onclose({ code: 1006 });
+  assert.equal(await running, "outcome-unknown");
+  assert.deepEqual(third.sent.map(({ method }) => method), ["keyed"]);
+});
+
+test("a shutdown increases the backoff only if it precedes ready", async (t) => {
+  const { room, sockets, accept, advance } = setup(t);
+  room.view.watch({}, () => {});
+  for (let shutdowns = 1; shutdowns <= 5; shutdowns++) {
+    (await accept()).onclose(SHUTDOWN);
+    await advance(200);
+    assert.equal(sockets.length, shutdowns + 1);
+  }
+  // The delays are at most 200 ms, 400 ms and 800 ms, and the fourth one is at least 800 ms.
+  for (const delay of [200, 400, 800, 700]) {
+    sockets.at(-1).onclose(SHUTDOWN);
+    await advance(delay);
+  }
+  assert.equal(sockets.length, 6 + 3);
 });
 
 test("a timeout tells whether any attempt may have run", async (t) => {
