@@ -77,10 +77,13 @@ pub struct Journal {
     pub(super) has_stopped_children: bool,
     /// A child keeps its journal after its end, since its parent may still have to undo it.
     pub(super) ending: Option<Ending>,
-    /// How many of the first steps are in [records](super::step_records) instead of `steps`. The
-    /// engine always sees all steps, and lowers this number if it changes one of those.
+    /// How many entries are in [records](super::step_records): the steps, and then the compensations. The
+    /// engine always sees all entries, and lowers this number if it changes one of those.
     #[default]
     pub(super) separate_steps: u32,
+    /// How many of those records take the place of `compensations` and `compensated`.
+    #[default]
+    pub(super) separate_compensations: u32,
     /// A random number that goes into the [keys](super::keys) of calls. It is 0 if a release before
     /// 0.1.4 started the saga.
     #[default]
@@ -361,6 +364,12 @@ impl Journal {
     /// Returns `true` if the saga has been started, and has not ended.
     pub(super) fn is_in_progress(&self) -> bool {
         !self.awaits_start && self.ending.is_none()
+    }
+
+    /// Makes the host write the records again, from the one at `index` on.
+    pub(super) fn rewrite_records_from(&mut self, index: usize) {
+        let unchanged = u32::try_from(index).unwrap_or(u32::MAX);
+        self.separate_steps = self.separate_steps.min(unchanged);
     }
 
     /// Returns the details of the compensation at `index` in `compensated`.

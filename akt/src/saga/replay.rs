@@ -282,11 +282,13 @@ impl Journal {
                 None
             }
             Difference::Step(index) => {
-                let unchanged = u32::try_from(index).unwrap_or(u32::MAX);
-                self.separate_steps = self.separate_steps.min(unchanged);
+                self.rewrite_records_from(index);
                 self.steps.get_mut(index)
             }
-            Difference::Compensation(index) => self.compensation_mut(index),
+            Difference::Compensation(index) => {
+                self.rewrite_records_from(self.steps.len() + index);
+                self.compensation_mut(index)
+            }
             Difference::Pending => {
                 if let Some(pending) = &mut self.pending {
                     pending.arguments = None;

@@ -1,7 +1,9 @@
-//! Stores the steps of a long saga as one record each, so that a step does not rewrite the others.
+//! Stores the steps and compensations of a long saga as one record each, so that none rewrites the others.
 //!
-//! A record is written in the same commit as the journal that counts it. A short journal stays whole,
-//! so that it loads with one read.
+//! A record is written in the same commit as the journal that counts it. The compensations are numbered after
+//! the steps, which are final by then. A short journal stays whole, so that it loads with one read.
+
+use std::mem::take;
 
 use bytes::Bytes;
 
@@ -19,10 +21,13 @@ fn name(index: u32) -> Bytes {
     RecordKind::SagaStep.name(&[&index.to_be_bytes()])
 }
 
-/// The steps that have records, while they are not in the journal.
+/// The entries that have records, while they are not in the journal.
 #[derive(Default)]
 pub(super) struct StepRecords {
     steps: Vec<Entry>,
+    compensations: Vec<Entry>,
+    /// The IDs of `compensations`.
+    compensated: Vec<u64>,
     /// The number of records in the store.
     stored: u32,
 }
@@ -51,36 +56,65 @@ impl StepRecords {
                 StoreError::new(StoreErrorKind::Corrupt, detail)
             })?);
         }
-        Ok(Self { steps, stored })
+
+        let count = state.journal().map_or(0, |it| it.separate_compensations);
+        let first = stored.checked_sub(count).ok_or_else(|| {
+            let detail = format!("{count} compensations cannot be in {stored} records");
+            StoreError::new(StoreErrorKind::Corrupt, detail)
+        })?;
+        let compensations = steps.split_off(first as usize);
+        Ok(Self {
+            steps,
+            compensated: compensations.iter().map(|entry| entry.id).collect(),
+            compensations,
+            stored,
+        })
     }
 
-    /// Moves the steps into the journal.
+    /// Moves the entries into the journal.
     pub(super) fn attach(&mut self, state: &mut State) {
         if let Some(journal) = state.journal_mut().filter(|_| self.stored > 0) {
-            journal.steps = std::mem::take(&mut self.steps);
+            journal.steps = take(&mut self.steps);
+            if journal.separate_compensations > 0 {
+                journal.compensations = take(&mut self.compensations);
+                journal.compensated = take(&mut self.compensated);
+            }
         }
     }
 
-    /// Returns a copy of `state` with all of its steps.
+    /// Returns a copy of `state` with all of its entries.
     pub(super) fn complete(&self, state: &State) -> State {
         let mut state = state.clone();
         if let Some(journal) = state.journal_mut() {
             journal.steps.extend_from_slice(&self.steps);
+            journal.compensations.extend_from_slice(&self.compensations);
+            journal.compensated.extend_from_slice(&self.compensated);
             journal.separate_steps = 0;
+            journal.separate_compensations = 0;
         }
         state
     }
 
-    /// Takes the steps out of a long journal, and updates the records in the running step.
+    /// Takes the entries out of a long journal, and updates the records in the running step.
     pub(super) fn detach(&mut self, entity: &Entity, state: &mut State) {
         let is_separate = |journal: &&mut Journal| {
-            journal.separate_steps > 0 || journal.steps.len() > SAGA_STEPS_INLINE
+            let entries = journal.steps.len() + journal.compensations.len();
+            journal.separate_steps > 0 || entries > SAGA_STEPS_INLINE
         };
         let mut needed = 0;
         if let Some(journal) = state.journal_mut().filter(is_separate) {
-            self.steps = std::mem::take(&mut journal.steps);
-            needed = u32::try_from(self.steps.len()).unwrap_or(u32::MAX);
-            let unwritten = self.steps.iter().skip(journal.separate_steps as usize);
+            self.steps = take(&mut journal.steps);
+            // A journal that 0.1.1 has saved may have IDs without an entry, and then keeps both lists.
+            if journal.compensations.len() == journal.compensated.len() {
+                self.compensations = take(&mut journal.compensations);
+                self.compensated = take(&mut journal.compensated);
+            }
+            let count = |entries: usize| u32::try_from(entries).unwrap_or(u32::MAX);
+            needed = count(self.steps.len() + self.compensations.len());
+            journal.separate_compensations = count(self.compensations.len());
+
+            let entries = self.steps.iter().chain(&self.compensations);
+            let unwritten = entries.skip(journal.separate_steps as usize);
             for (index, step) in (journal.separate_steps..).zip(unwritten) {
                 entity.put(format::encode_record(step, None).map(|data| Record {
                     entity: entity.id.clone(),

@@ -1,4 +1,4 @@
-//! Sagas whose steps are stored as records of their own.
+//! Sagas whose steps and compensations are stored as records of their own.
 
 use crate::saga::fixtures::*;
 
@@ -85,4 +85,76 @@ async fn sqlite_reads_step_records_1() {
     let node = scripted(url, 4000, CODE).start().await.unwrap();
     assert_eq!(soon(node.saga::<Script>("a").result()).await, Ok(TOTAL));
     assert_eq!(balance(&node, 1).await, STEPS);
+}
+
+const REFUNDS: u64 = 70;
+
+/// Fails at once, and refunds account 1. The last compensation fails for as long as account 2 is empty.
+fn refunds(ctx: &mut SagaCtx, first: u64) -> Result<u64, String> {
+    let [refunded, empty] = [1, 2].map(|key| ctx.grain::<Account>(key));
+    ctx.set_policy(StepPolicy::new().attempts(1));
+    ctx.compensate(empty.withdraw(1));
+    for _ in 1..REFUNDS {
+        ctx.compensate(refunded.deposit(1));
+    }
+    ctx.compensate(refunded.deposit(first));
+    Err("declined".to_owned())
+}
+
+const REFUNDING: Code = |ctx| Box::pin(async move { refunds(ctx, 1) });
+const CHANGED_REFUND: Code = |ctx| Box::pin(async move { refunds(ctx, 2) });
+
+async fn finish_refunds(node: &Node) {
+    let saga = node.saga::<Script>("a");
+    node.grain::<Account>(2).deposit(1).await.unwrap();
+    saga.resume().await.unwrap();
+    let declined = SagaError::Failed("declined".to_owned());
+    assert_eq!(soon(saga.result()).await, Err(declined));
+    assert_eq!(balance(node, 1).await, REFUNDS);
+    assert_eq!(balance(node, 2).await, 0);
+    assert_eq!(records(node).await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn compensations_survive_restarts_and_changes_and_are_deleted_at_the_end() {
+    let world = World::default();
+    let (node, saga) = world.run(REFUNDING).await;
+    assert_suspended(&saga, "failed 1 times").await;
+    let entries = MARKERS as u64 + REFUNDS;
+    assert_eq!(records(&node).await, entries);
+    node.shutdown().await;
+
+    let node = world.node(200, CHANGED_REFUND).await;
+    let saga = node.saga::<Script>("a");
+    let history = saga.history().await.unwrap();
+    // One more is the compensation that has failed.
+    assert_eq!(history.steps().len() as u64, entries + 1);
+    saga.resume().await.unwrap();
+    assert_suspended(&saga, "compensation 1 was").await;
+    saga.accept().await.unwrap();
+    assert_suspended(&saga, "failed 1 times").await;
+    node.shutdown().await;
+
+    finish_refunds(&world.node(400, CHANGED_REFUND).await).await;
+}
+
+/// With `AKT_GOLDEN=write`, it writes the file first.
+#[tokio::test]
+async fn sqlite_reads_compensation_records_1() {
+    const GOLDEN: &str = "compat/saga-compensations-1.sqlite";
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("sample.db");
+    let url = format!("sqlite:{}", path.display());
+    if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") {
+        let node = scripted(&*url, 0, REFUNDING).start().await.unwrap();
+        let saga = node.saga::<Script>("a");
+        saga.start(Script).await.unwrap();
+        assert_suspended(&saga, "failed 1 times").await;
+        node.shutdown().await;
+        let db = rusqlite::Connection::open(&path).unwrap();
+        db.execute("VACUUM INTO ?", [GOLDEN]).unwrap();
+    } else {
+        std::fs::copy(GOLDEN, &path).unwrap();
+    }
+    finish_refunds(&scripted(url, 4000, REFUNDING).start().await.unwrap()).await;
 }

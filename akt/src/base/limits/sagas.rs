@@ -5,7 +5,7 @@ use std::time::Duration;
 /// Maximum number of steps of a saga, not counting compensations.
 pub(crate) const SAGA_STEPS: usize = 1024;
 
-/// The number of steps beyond which a saga stores each as a record of its own.
+/// The number of steps and compensations beyond which a saga stores each as a record of its own.
 pub(crate) const SAGA_STEPS_INLINE: usize = 64;
 
 /// The size of a saga's recorded steps at which it takes no more.
