@@ -516,10 +516,9 @@ impl<S: Saga> Host<S> {
                 self.wake = None;
             }
         }
-        if !matches!(
-            self.state.status(),
-            SagaStatus::Running(_) | SagaStatus::Compensating(_)
-        ) {
+        let can_advance =
+            |journal: &Journal| journal.is_in_progress() && journal.suspension.is_none();
+        if !self.state.journal().is_some_and(can_advance) {
             self.function.get_mut().stop();
         }
         if let Some(task) = effects.task {

@@ -164,8 +164,13 @@ pub enum Patch {
 }
 
 /// Returns the label of a patch's marker, from which its ID is derived.
-pub(super) fn patch_label(name: &str) -> String {
+fn patch_label(name: &str) -> String {
     format!("patch `{name}`")
+}
+
+/// The inverse of [`patch_label`].
+fn patch_name(label: &str) -> Option<&str> {
+    label.strip_prefix("patch `")?.strip_suffix('`')
 }
 
 /// The step or compensation that has begun.
@@ -334,7 +339,7 @@ impl Journal {
     /// Returns `true` if the saga has recorded this patch before its first step.
     pub(super) fn starts_with_patch(&self, name: &str) -> bool {
         let mut markers = self.steps.iter().take_while(|entry| entry.patch.is_some());
-        markers.any(|marker| marker.label == patch_label(name))
+        markers.any(|marker| patch_name(&marker.label) == Some(name))
     }
 
     /// Returns `true` if the saga waits for the response to exactly one durable send.

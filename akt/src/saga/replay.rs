@@ -243,17 +243,18 @@ fn next_compensation(
     journal: &mut Journal,
 ) -> Result<Option<Step>, Obstacle> {
     for (index, id) in journal.compensated.clone().into_iter().enumerate() {
-        let place = format!("compensation {}", index + 1);
+        let number = index + 1;
+        let place = format_args!("compensation {number}");
         let entry = journal.compensation_mut(index).map(|entry| &*entry);
         match registered.pop() {
             Some(step) if step.matches(id) => {
                 let recorded = entry.and_then(|entry| entry.arguments.as_ref());
-                step.check_arguments(&place, recorded, Difference::Compensation(index))?;
+                step.check_arguments(place, recorded, Difference::Compensation(index))?;
             }
             step => {
                 let recorded = entry.map_or("another", |entry| &entry.label);
                 let actual = step.as_ref().map_or("the end", |step| &step.label);
-                return Err(Obstacle::mismatch(&place, recorded, actual));
+                return Err(Obstacle::mismatch(&place.to_string(), recorded, actual));
             }
         }
     }
