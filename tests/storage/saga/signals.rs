@@ -103,6 +103,30 @@ async fn signals_of_a_saga_that_never_starts_expire() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn expired_signal_leaves_no_key_if_a_call_overtakes_the_reminder() {
+    let world = World::default();
+    let node = world.node(0, APPROVED).await;
+    let saga = node.saga::<Script>("a");
+    saga.signal(Approval(1)).idempotency_key("1").await.unwrap();
+    node.shutdown().await;
+
+    // Finding and reading the reminder takes longer than an activation.
+    world.store.inject(Fault::Slow(secs(1) / 10));
+    let expired = SAGA_EARLY_SIGNAL_TTL.as_secs() + 1;
+    let node = world.node(expired, APPROVED).await;
+    let status = node.saga::<Script>("a").resume().await;
+    assert_eq!(status, Ok(SagaStatus::NotStarted));
+    world.store.heal();
+    pass(60).await;
+    let kinds = node.grains().stored_kinds().await.unwrap();
+    let mut sagas = kinds.iter().filter(|usage| usage.kind == "Script");
+    assert!(
+        sagas.all(|usage| usage.entities + usage.records == 0),
+        "{kinds:?}"
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn late_signal_to_a_deleted_saga_warns_once() {
     let warnings = Warnings::capture();
     let count = || warnings.take().matches("was used before").count();

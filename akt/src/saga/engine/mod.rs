@@ -235,7 +235,8 @@ impl Engine<'_> {
                 .map(|signal| expiry(signal.latest()))
                 .min();
             return match next.unwrap_or(expiry(None)) {
-                next if next > self.now => self.wait_until(Some(next)),
+                // Only the reminder's handler also deletes the idempotency keys of the signals.
+                next if next > self.now || self.delivered_to == 0 => self.wait_until(Some(next)),
                 _ => *state = State::NotStarted,
             };
         }
