@@ -203,6 +203,9 @@ impl<S: Saga> SagaRef<S> {
 
     /// Deletes the result of a saga that has ended. Its ID can then be started again. A child
     /// can be deleted only when its parent has ended too.
+    ///
+    /// The saga first handles the durable sends that are already committed, so they do not reach the next saga
+    /// with this ID. Await the reply before you use the ID again.
     pub fn delete(&self) -> Call<'_, impl WireProtocol + Send + use<S>, SagaStatus> {
         self.host.control(Command::Delete)
     }

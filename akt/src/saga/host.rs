@@ -32,6 +32,8 @@ use crate::actor::step::OutputGate;
 use crate::actor::{AskFault, StoreError, StoreErrorKind};
 use crate::actor::{Ctx, PipeError, Reply, StartError};
 use crate::base::limits::SAGA_WAITERS;
+use crate::base::rng::Rng;
+use crate::grain::GrainExt;
 use crate::persistence::entity::{AwaitedResponse, Entity};
 use crate::persistence::index::IndexSpec;
 use crate::persistence::records::format::{self, rejected};
@@ -74,6 +76,9 @@ pub struct Host<S: Saga> {
     awaited_response: Option<AwaitedResponse>,
     #[transient(keep)]
     waiters: Mutex<Vec<Reply<State>>>,
+    /// The deletions that wait behind durable sends, with their tokens.
+    #[transient(keep)]
+    deletions: Mutex<Vec<(u64, Reply<SagaStatus>)>>,
     #[transient(keep)]
     kind: PhantomData<fn() -> S>,
 }
@@ -93,6 +98,7 @@ impl<S: Saga> Default for Host<S> {
             key_record: None,
             awaited_response: None,
             waiters: Mutex::default(),
+            deletions: Mutex::default(),
             kind: PhantomData,
         }
     }
@@ -223,8 +229,21 @@ impl<S: Saga> Host<S> {
     #[handler]
     pub async fn expire(&mut self, ctx: &mut Ctx<Self>) {
         if self.state.is_final() {
-            self.control(Command::Delete, ctx).await;
+            self.apply_command(Command::Delete, ctx);
+            self.forget_if_deleted(ctx).await;
         }
+    }
+
+    /// Makes a deletion that has waited for earlier durable sends.
+    #[handler]
+    pub async fn finish_deletion(&mut self, token: u64, ctx: &mut Ctx<Self>) {
+        let deletions = self.deletions.get_mut();
+        // The caller has got an error. It may have retried since, and started the next saga.
+        let Some(index) = deletions.iter().position(|(waiting, _)| *waiting == token) else {
+            return;
+        };
+        let (_, reply) = deletions.swap_remove(index);
+        self.delete(reply, ctx).await;
     }
 
     #[handler]
@@ -259,8 +278,20 @@ impl<S: Saga> Host<S> {
     }
 
     #[handler]
-    pub async fn control(&mut self, command: Command, ctx: &mut Ctx<Self>) -> SagaStatus {
+    pub async fn control(
+        &mut self,
+        command: Command,
+        reply: Reply<SagaStatus>,
+        ctx: &mut Ctx<Self>,
+    ) {
         let entity = ctx.entity();
+        if command == Command::Delete {
+            // The sends that are already committed are for this saga, and must not reach the next one with its ID.
+            if self.state.is_final() && has_overtaken(&entity, Record::is_immediate).await {
+                return self.queue_deletion(reply, ctx);
+            }
+            return self.delete(reply, ctx).await;
+        }
         if command == Command::Cancel
             && !self.is_started()
             && is_start_waiting(&entity).await
@@ -268,11 +299,8 @@ impl<S: Saga> Host<S> {
         {
             journal.is_canceled = true;
         }
-        self.update(ctx, |engine, state| engine.apply_command(state, command));
-        if command == Command::Delete {
-            self.forget_if_deleted(ctx).await;
-        }
-        self.state.reported_status()
+        self.apply_command(command, ctx);
+        reply.ok(self.state.reported_status());
     }
 
     #[handler]
@@ -304,7 +332,10 @@ impl<S: Saga> Host<S> {
     }
 }
 
-fn is_start(call: &StoredCall) -> bool {
+fn is_start(record: &Record) -> bool {
+    let Ok(call) = StoredCall::decode(&record.data) else {
+        return false;
+    };
     let request = || Composite::parse(Composite::parse(&call.body)?.field("request")?)?.variant;
     call.method == MethodId::of("start")
         || (call.method == MethodId::of("request") && request() == Some("Start"))
@@ -312,11 +343,16 @@ fn is_start(call: &StoredCall) -> bool {
 
 /// Returns `true` if the running call has overtaken a start that a grain has committed.
 async fn is_start_waiting(entity: &Entity) -> bool {
+    has_overtaken(entity, is_start).await
+}
+
+/// Returns `true` if the running call has overtaken such a stored call.
+async fn has_overtaken(entity: &Entity, matches: fn(&Record) -> bool) -> bool {
     // Stored calls are handled in the order of their commits.
     if entity.step().handles_stored_call {
         return false;
     }
-    let is_waiting = entity.has_waiting_send(is_start).await;
+    let is_waiting = entity.has_waiting_call(matches).await;
     is_waiting.unwrap_or_else(|error| {
         entity.put(Err(error.unwritten()));
         false
@@ -366,6 +402,25 @@ impl<S: Saga> Host<S> {
             _ => self.update(ctx, |_, _| {}),
         }
         buffered
+    }
+
+    fn apply_command(&mut self, command: Command, ctx: &mut Ctx<Self>) {
+        self.update(ctx, |engine, state| engine.apply_command(state, command));
+    }
+
+    /// Makes the deletion a durable send, which is handled after all that were committed before it.
+    fn queue_deletion(&mut self, reply: Reply<SagaStatus>, ctx: &mut Ctx<Self>) {
+        let token = Rng::fresh().next_u64();
+        self.deletions.get_mut().push((token, reply));
+        let me = ctx.grain::<Self>(ctx.key::<String>().clone());
+        ctx.send_durable(me.finish_deletion(token));
+    }
+
+    async fn delete(&mut self, reply: Reply<SagaStatus>, ctx: &mut Ctx<Self>) {
+        self.apply_command(Command::Delete, ctx);
+        // This puts the deletion's own key in the running step, so that it stays to recognize a retry.
+        reply.ok(self.state.reported_status());
+        self.forget_if_deleted(ctx).await;
     }
 
     /// The next saga with this ID must not get the stored replies of the last.

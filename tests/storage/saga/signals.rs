@@ -127,6 +127,40 @@ async fn expired_signal_leaves_no_key_if_a_call_overtakes_the_reminder() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn next_saga_gets_only_the_signals_that_follow_the_deletion() {
+    let world = World::default();
+    let (node, saga) = world.run(APPROVED).await;
+    saga.signal(Approval(1)).await.unwrap();
+    assert_eq!(soon(saga.result()).await, Ok(1));
+
+    // The deletion arrives while the saga still reads the durable signal, which has the account's balance.
+    let account = node.grain::<Account>(1);
+    let delete = || saga.delete().idempotency_key("first");
+    world.store.inject(Fault::Slow(secs(1) / 10));
+    account.approve("a".into()).await.unwrap();
+    assert_eq!(saga.delete().await, Ok(SagaStatus::NotStarted));
+    world.store.heal();
+
+    account.deposit(7).await.unwrap();
+    account.approve("a".into()).await.unwrap();
+    pass(1).await;
+    assert_eq!(saga.start(Script).await, Ok(true));
+    assert_eq!(soon(saga.result()).await, Ok(7));
+
+    // The retry of a deletion that has waited does not delete the next saga.
+    world.store.inject(Fault::Slow(secs(1) / 10));
+    let other = node.grain::<Account>(2);
+    other.approve("a".into()).await.unwrap();
+    assert_eq!(delete().await, Ok(SagaStatus::NotStarted));
+    world.store.heal();
+    saga.signal(Approval(3)).await.unwrap();
+    assert_eq!(saga.start(Script).await, Ok(true));
+    assert_eq!(soon(saga.result()).await, Ok(3));
+    assert_eq!(delete().await, Ok(SagaStatus::NotStarted));
+    assert_eq!(saga.status().await, Ok(SagaStatus::Completed));
+}
+
+#[tokio::test(start_paused = true)]
 async fn late_signal_to_a_deleted_saga_warns_once() {
     let warnings = Warnings::capture();
     let count = || warnings.take().matches("was used before").count();

@@ -61,18 +61,15 @@ impl Entity {
         sent.or(record.due)
     }
 
-    /// Returns `true` if the store has such a call for this entity, even a postponed one.
-    pub(crate) async fn has_waiting_send(
+    /// Returns `true` if the store has such a reminder or durable send for this entity, even a postponed one.
+    pub(crate) async fn has_waiting_call(
         &self,
-        matches: fn(&StoredCall) -> bool,
+        matches: fn(&Record) -> bool,
     ) -> Result<bool, StoreError> {
         let mut limit = STORE_PAGE;
         loop {
             let records = waiting_records(self, limit).await?;
-            let mut calls = records
-                .iter()
-                .flat_map(|record| StoredCall::decode(&record.data));
-            let is_found = calls.any(|call| matches(&call));
+            let is_found = records.iter().any(matches);
             if is_found || records.len() < limit {
                 return Ok(is_found);
             }

@@ -263,7 +263,7 @@ impl StoredCall {
         Ok(body.into())
     }
 
-    pub(in crate::persistence) fn decode(stored: &[u8]) -> Result<Self, String> {
+    pub(crate) fn decode(stored: &[u8]) -> Result<Self, String> {
         let (method, body, millis, cron): (_, Bytes, _, _) = format::decode(stored)?;
         let (method, body) = if MethodId(method) == CHECKED {
             <(u32, Bytes)>::decode_named(&body, Some(&CHECKED_ARGUMENTS))
