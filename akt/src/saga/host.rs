@@ -238,12 +238,12 @@ impl<S: Saga> Host<S> {
     #[handler]
     pub async fn finish_deletion(&mut self, token: u64, ctx: &mut Ctx<Self>) {
         let deletions = self.deletions.get_mut();
-        // The caller has got an error. It may have retried since, and started the next saga.
-        let Some(index) = deletions.iter().position(|(waiting, _)| *waiting == token) else {
-            return;
-        };
-        let (_, reply) = deletions.swap_remove(index);
-        self.delete(reply, ctx).await;
+        if let Some(index) = deletions.iter().position(|(waiting, _)| *waiting == token) {
+            let (_, reply) = deletions.swap_remove(index);
+            return self.delete(reply, ctx).await;
+        }
+        // An earlier activation had the reply. A retry waits behind this call, so its caller has not reused the ID.
+        self.expire(ctx).await;
     }
 
     #[handler]

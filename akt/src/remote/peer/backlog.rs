@@ -15,7 +15,6 @@ use tokio::sync::Notify;
 use crate::actor::{InboundCall, WhenFull};
 use crate::dispatch::task;
 use crate::remote::peer::Peer;
-use crate::remote::peer::flow::Pause;
 use crate::remote::proto::association::CONTROL_LANE;
 use crate::remote::proto::frame::{Header, Kind};
 use crate::remote::proto::lane::Outgoing;
@@ -31,7 +30,7 @@ pub(in crate::remote) const MIN_BYTES: usize = 16 * SCARCE_BYTES;
 struct Account {
     bytes: usize,
     overflowed: usize,
-    pause: Option<Pause>,
+    is_paused: bool,
 }
 
 /// The unhandled calls of all peers.
@@ -189,17 +188,12 @@ impl Peer {
         let account = accounts.entry(key).or_default();
         change(account);
         // A paused sender resumes only at half of the limit, so that the signal does not flap.
-        let was_at_limit = account.pause == Some(Pause::Memory);
-        let limit = self.backlog.actor_limit() / if was_at_limit { 2 } else { 1 };
-        let pause = if account.bytes >= limit {
-            Some(Pause::Memory)
-        } else {
-            (account.overflowed > 0).then_some(Pause::Mailbox)
-        };
-        if std::mem::replace(&mut account.pause, pause) != pause {
-            self.signal_flow(key, pause);
+        let limit = self.backlog.actor_limit() / if account.is_paused { 2 } else { 1 };
+        let is_paused = account.overflowed > 0 || account.bytes >= limit;
+        if std::mem::replace(&mut account.is_paused, is_paused) != is_paused {
+            self.signal_flow(key, is_paused);
         }
-        if account.bytes == 0 && pause.is_none() {
+        if account.bytes == 0 && !is_paused {
             accounts.remove(&key);
         }
     }
@@ -207,18 +201,18 @@ impl Peer {
     /// Resends the pauses on a new connection, since the peer forgets them with the old one.
     pub(in crate::remote) fn repeat_pauses(&self) {
         for (key, account) in &*self.backlog.accounts.lock() {
-            if account.pause.is_some() {
-                self.signal_flow(*key, account.pause);
+            if account.is_paused {
+                self.signal_flow(*key, true);
             }
         }
     }
 
     /// Called under the accounts' lock, which keeps the signals in order. It must not process the
     /// association's events, because failing an ask can drop a charge.
-    fn signal_flow(&self, target: u64, pause: Option<Pause>) {
+    fn signal_flow(&self, target: u64, is_paused: bool) {
         let signal = Header {
             target,
-            code: pause.map_or(0, |pause| pause as u32),
+            code: is_paused.into(),
             ..Header::new(Kind::Flow)
         }
         .encode();

@@ -4,7 +4,7 @@
 //! way. To keep them few, `send` stays at most two windows ahead of what the peer has read. As in
 //! TCP slow start, the window doubles until the actor is paused.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_core::future::BoxFuture;
@@ -26,25 +26,6 @@ const WINDOWS: usize = 4096;
 
 type Checkpoint = Shared<BoxFuture<'static, ()>>;
 
-/// Why a peer has paused the calls to an actor. The discriminants are the codes of a `Flow` frame, in which 0 resumes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::remote) enum Pause {
-    /// Its mailbox is full.
-    Mailbox = 1,
-    /// Its calls have used up their share of the peer's memory. No message exceeds that, since other actors need the rest.
-    Memory = 2,
-}
-
-impl Pause {
-    pub(in crate::remote) fn of_code(code: u32) -> Option<Self> {
-        match code {
-            0 => None,
-            1 => Some(Self::Mailbox),
-            _ => Some(Self::Memory),
-        }
-    }
-}
-
 #[derive(Default)]
 struct Window {
     size: usize,
@@ -55,7 +36,7 @@ struct Window {
 
 #[derive(Default)]
 pub(in crate::remote) struct Flow {
-    paused: Mutex<BTreeMap<u64, Pause>>,
+    paused: Mutex<BTreeSet<u64>>,
     has_paused: AtomicBool,
     resumed: Notify,
     windows: Mutex<BTreeMap<u64, Window>>,
@@ -65,23 +46,16 @@ impl Flow {
     /// Returns `true` if the message that is being sent to `key` must wait.
     pub(in crate::remote) fn is_paused(&self, key: u64) -> bool {
         self.has_paused.load(Ordering::Relaxed)
-            && match self.paused.lock().get(&key) {
-                None => false,
-                Some(Pause::Mailbox) => !exceeds_capacity(),
-                Some(Pause::Memory) => true,
-            }
+            && self.paused.lock().contains(&key)
+            && !exceeds_capacity()
     }
 
-    pub(in crate::remote) fn pause(&self, key: u64, pause: Pause) {
+    pub(in crate::remote) fn pause(&self, key: u64) {
         self.windows.lock().remove(&key);
         let mut paused = self.paused.lock();
-        if paused.len() < limits::REMOTE_QUEUE_FRAMES || paused.contains_key(&key) {
-            let earlier = paused.insert(key, pause);
+        if paused.len() < limits::REMOTE_QUEUE_FRAMES {
+            paused.insert(key);
             self.has_paused.store(true, Ordering::Relaxed);
-            drop(paused);
-            if earlier == Some(Pause::Memory) {
-                self.resumed.notify_waiters();
-            }
         }
     }
 
@@ -91,10 +65,10 @@ impl Flow {
 
     /// Forgets the pauses of a closed connection. The peer repeats them on the next one.
     pub(in crate::remote) fn resume_all(&self) {
-        self.unpause(BTreeMap::clear);
+        self.unpause(BTreeSet::clear);
     }
 
-    fn unpause(&self, remove: impl FnOnce(&mut BTreeMap<u64, Pause>)) {
+    fn unpause(&self, remove: impl FnOnce(&mut BTreeSet<u64>)) {
         let mut paused = self.paused.lock();
         remove(&mut paused);
         self.has_paused.store(!paused.is_empty(), Ordering::Relaxed);
