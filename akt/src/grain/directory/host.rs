@@ -288,6 +288,9 @@ impl Host {
         live.map_err(|fault| {
             self.active.fetch_sub(1, Ordering::Relaxed);
             drop(entry.admission.take_permit());
+            if fault == SendFault::GrainMoving {
+                return Fault::Held;
+            }
             self.forget(entry);
             Fault::Send(fault)
         })
@@ -325,7 +328,7 @@ impl Host {
             if let Some(migration) = &kind.migration {
                 let checked = migration.check_names(&mut *grain);
                 checked.map_err(|why| SendFault::GrainNotStarted(why.into()))?;
-                // A successor has appeared since `activate` looked. The next call waits for its comparison.
+                // A successor has appeared since `activate` looked. The calls are held for its comparison.
                 if !migration.note_grain(&mut *grain, || entry.key_bytes()) && entry.is_new() {
                     return Err(SendFault::GrainMoving);
                 }
