@@ -84,7 +84,7 @@ enum Recipient {
     Grain,
     /// The reference is decoded from a call, so it has no type of its own.
     DecodedGrain,
-    /// A router, whose other routee has capacity.
+    /// A router, whose other routees have capacity.
     Broadcast,
 }
 
@@ -122,7 +122,10 @@ async fn deliver(node: Node, key: u64, recipient: Recipient) -> Vec<u64> {
             let router = Router::<ActorTray, _>::group(node.system());
             let router = router.broadcast().build();
             router.add(&full).unwrap();
-            router.add(&spawn(MailboxKind::Unbounded).await).unwrap();
+            // Above 30 futures, the usual `join_all` polls only those that were woken.
+            for _ in 0..31 {
+                router.add(&spawn(MailboxKind::Unbounded).await).unwrap();
+            }
             send(router.reference().into()).await;
             full.items().await.unwrap()
         }

@@ -132,7 +132,7 @@ impl HeldSend {
     /// The sender has been told that the message is accepted, so even a tell waits for capacity.
     ///
     /// The recipient may itself be waiting for the sender, so after a time the message exceeds the capacity of its
-    /// mailbox. It waits without a limit for what other actors share: the link to another node, and its memory there.
+    /// mailbox. It waits without a limit for the link to another node, which other actors share.
     pub(crate) async fn send(mut self) -> Result<(), DeadLetter> {
         let stuck = take_stuck(&|| self.send.0.recipient());
         let first = self.insistence();

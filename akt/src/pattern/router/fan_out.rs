@@ -4,13 +4,14 @@
 //! last failure; see [`Reply::split`](crate::actor::Reply::split). The router adds a deadline, at
 //! which the ask times out regardless of the routees.
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 use std::time::Duration;
 use std::vec;
 
-use futures_util::future::join_all;
+use futures_util::future::maybe_done;
 use smallvec::SmallVec;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -235,7 +236,7 @@ impl<P: Protocol + Send> Target<P> {
         sending.push(send(last, message));
         let mut taken = false;
         let mut refused = Vec::new();
-        for (routee, sent) in join_all(sending).await {
+        for (routee, sent) in join_polling_all(sending).await {
             match sent {
                 Ok(()) => taken = true,
                 Err(unsent) => refused.push((routee, unsent)),
@@ -250,6 +251,24 @@ impl<P: Protocol + Send> Target<P> {
         }
         Ok(())
     }
+}
+
+/// Unlike `join_all`, also polls the sends that were not woken, because a committed tell can stop waiting without that.
+async fn join_polling_all<F: Future>(sends: Vec<F>) -> Vec<F::Output> {
+    let pinned = sends.into_iter().map(|send| Box::pin(maybe_done(send)));
+    let mut sends: Vec<_> = pinned.collect();
+    poll_fn(|cx| {
+        let mut all = Poll::Ready(());
+        for send in &mut sends {
+            if send.as_mut().poll(cx).is_pending() {
+                all = Poll::Pending;
+            }
+        }
+        all
+    })
+    .await;
+    let outputs = sends.iter_mut().map(|send| send.as_mut().take_output());
+    outputs.flatten().collect()
 }
 
 async fn send<P: Protocol + Send>(

@@ -23,7 +23,6 @@ use crate::remote::call::recent_grain::RecentGrain;
 use crate::remote::compat::method_map::form_of;
 use crate::remote::compat::registry::wire_methods;
 use crate::remote::core::{Core, UNKNOWN_METHOD};
-use crate::remote::peer::flow::Pause;
 use crate::remote::peer::{Peer, Waiting};
 use crate::remote::proto::frame::{
     COMMITTED, FROM_SERVICE, Frame, HAS_KIND, Header, Kind, NODE_SERVICE, frame,
@@ -86,10 +85,8 @@ impl Inbound {
             Kind::Cancel => self
                 .caller
                 .update(header.correlation, |status| status.canceled = Some(now())),
-            Kind::Flow => match Pause::of_code(header.code) {
-                Some(pause) => self.peer.flow.pause(header.target, pause),
-                None => self.peer.flow.resume(header.target),
-            },
+            Kind::Flow if header.code == 0 => self.peer.flow.resume(header.target),
+            Kind::Flow => self.peer.flow.pause(header.target),
             Kind::Reply | Kind::Fault | Kind::Found | Kind::Pong => self.answer(frame),
             Kind::Lookup => self.lookup(&frame),
             Kind::Stop => self.stop(&frame.header),

@@ -21,7 +21,7 @@ pub(super) mod backlog;
 mod barrier;
 #[cfg(feature = "cluster")]
 pub(super) mod crash;
-pub(super) mod flow;
+mod flow;
 mod flush;
 pub(super) mod table;
 
