@@ -80,19 +80,12 @@ impl GrainsBuilder {
     ) -> Result<MigratedKind, GrainsError> {
         let name = kind.name().text;
         let hosts: Vec<_> = running.iter().filter(|(_, it)| it.name == name).collect();
-        let mut factory_panic = None;
-        for key in hosts.iter().filter_map(|it| it.1.sample_key.as_ref()) {
-            match learn_names_for_key(kind, migration, key) {
-                Ok(true) => _ = migration.sample_key.get_or_init(|| key.clone()),
-                Ok(false) => {}
-                Err(panic) => factory_panic = Some(panic),
-            }
-        }
+        let factory_panic = adopt_sample_keys(kind, migration, &hosts);
         let mut own = MigratedKind {
             name: name.to_owned(),
             similar: Vec::new(),
             fields: migration.describe(),
-            programs: Vec::new(),
+            programs: recent_programs(&hosts),
             uncompared: Vec::new(),
             earlier: Vec::new(),
             has_removed_field: false,
@@ -114,14 +107,8 @@ impl GrainsBuilder {
             }
         }
 
-        let current = hosts.iter().map(|(_, host)| &host.fields.program);
-        for program in current.chain(hosts.iter().flat_map(|(_, host)| &host.programs)) {
-            // Known names decide, because the IDs of executables that cannot be read may be equal.
-            has_run |= own.fields.names.is_none() && *program == own.fields.program;
-            if own.programs.len() < EARLIER_PROGRAMS && !own.programs.contains(program) {
-                own.programs.push(*program);
-            }
-        }
+        // Known names decide, because the IDs of executables that cannot be read may be equal.
+        has_run |= own.fields.names.is_none() && own.programs.contains(&own.fields.program);
 
         own.has_removed_field = hosts.iter().any(|(_, host)| {
             if may_have_run {
@@ -275,6 +262,35 @@ impl Service {
         let kind = self.hosts.get(&id)?.kind.as_deref()?;
         Some((kind, kind.migration.as_ref()?))
     }
+}
+
+/// Learns the names with the keys of the running hosts, and keeps one that it can decode. Returns the factory's panic.
+fn adopt_sample_keys(
+    kind: &Registration,
+    migration: &Migration,
+    hosts: &[&(NodeId, MigratedKind)],
+) -> Option<Failure> {
+    let mut factory_panic = None;
+    for key in hosts.iter().filter_map(|it| it.1.sample_key.as_ref()) {
+        match learn_names_for_key(kind, migration, key) {
+            Ok(true) => _ = migration.sample_key.get_or_init(|| key.clone()),
+            Ok(false) => {}
+            Err(panic) => factory_panic = Some(panic),
+        }
+    }
+    factory_panic
+}
+
+fn recent_programs(hosts: &[&(NodeId, MigratedKind)]) -> Vec<ProgramId> {
+    let current = hosts.iter().map(|(_, host)| &host.fields.program);
+    let earlier = hosts.iter().flat_map(|(_, host)| &host.programs);
+    let mut programs = Vec::new();
+    for program in current.chain(earlier) {
+        if programs.len() < EARLIER_PROGRAMS && !programs.contains(program) {
+            programs.push(*program);
+        }
+    }
+    programs
 }
 
 /// Returns the running programs that `own` replaces, although the names of their fields or of its own are unknown.

@@ -112,7 +112,7 @@ pub(in crate::grain) struct MigratedKind {
     pub(in crate::grain) fields: MigratedFields,
     /// The fields in the other releases that had run in the cluster when the node started, newest first.
     pub(in crate::grain) earlier: Vec<MigratedFields>,
-    /// The other programs that had run in the cluster when the node started, newest first.
+    /// The programs that had run in the cluster when the node started, newest first.
     pub(in crate::grain) programs: Vec<ProgramId>,
     /// The programs that this one has replaced without comparing the names of their fields.
     pub(in crate::grain) uncompared: Vec<ProgramId>,

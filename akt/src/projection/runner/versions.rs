@@ -153,7 +153,8 @@ impl Runner {
     }
 }
 
-#[cfg(all(test, feature = "testkit"))]
+#[cfg(test)]
+#[cfg(feature = "testkit")]
 mod tests {
     #![allow(unreachable_pub, reason = "other nodes can only call a `pub` handler")]
 
