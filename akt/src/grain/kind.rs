@@ -15,7 +15,7 @@ use crate::grain::client::Home;
 use crate::grain::directory::entry::Entry;
 use crate::grain::directory::keep_alive::KeptKeys;
 use crate::grain::directory::vtable::KindVTable;
-use crate::grain::field_labels::{FieldAddresses, memory_of};
+use crate::grain::migration::field_labels::{FieldAddresses, memory_of};
 use crate::grain::migration::{MigratedField, Migration};
 use crate::grain::spec::{Grain, GrainSpec, kind_of};
 use crate::grain::subscription::Subscribing;

@@ -47,15 +47,12 @@ pub(crate) mod directory;
 #[cfg(feature = "persistence")]
 pub(crate) mod durable;
 pub(crate) mod executable;
-mod field_labels;
-mod first_grain;
 mod handle;
 mod handoff;
 mod keep_alive;
 mod kind;
 pub mod live;
 mod measures;
-mod migrated_types;
 mod migration;
 pub(crate) mod named;
 mod proto;
@@ -85,11 +82,11 @@ pub use durable::transaction::{
 };
 #[cfg(feature = "persistence")]
 pub use durable::{DroppedField, ReminderSetup, StoredGrains};
-#[doc(hidden)]
-pub use field_labels::FieldAddresses;
 pub use handle::{GrainExt, Grains, GrainsBuilder, GrainsError};
 pub use kind::GrainKind;
 pub(crate) use kind::Registration;
+#[doc(hidden)]
+pub use migration::field_labels::FieldAddresses;
 pub use named::{ClusterSpawn, Placement, RelocationEvent};
 #[doc(hidden)]
 pub use routing::reference::GrainReference;

@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::actor::{Actor, ActorPath, ActorSpec, Ctx, WireName, WireProtocol};
-use crate::grain::field_labels::FieldAddresses;
+use crate::grain::migration::field_labels::FieldAddresses;
 use crate::wire::GrainKey;
 
 /// A grain that is created with `Default`. Implemented by `#[grain]`.

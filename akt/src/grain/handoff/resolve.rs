@@ -8,9 +8,9 @@ use crate::base::{limits, time};
 use crate::cluster::control::{Shard, ShardLock};
 use crate::dispatch::task;
 use crate::grain::directory::entry::Entry;
-use crate::grain::first_grain::compare_with_successors;
 use crate::grain::handoff::coordinator::RETRY;
 use crate::grain::handoff::{Coordinator, View};
+use crate::grain::migration::first_grain::compare_with_successors;
 use crate::grain::proto::{Request, Response};
 use crate::remote::{ControlError, NodeId};
 

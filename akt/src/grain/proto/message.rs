@@ -67,7 +67,7 @@ pub(in crate::grain) enum Request {
     Store,
     /// Asks for the types of the fields that the node's grains carry along when they move.
     MigratedTypes,
-    /// The same, after the receiver has noted the sender as its [successor](crate::grain::first_grain) for these kinds.
+    /// The same, after the receiver has noted the sender as its [successor](crate::grain::migration::first_grain) for these kinds.
     MigratedTypesForSuccessor { kinds: Vec<KindId> },
     /// The same, after the receiver has called a kind's factory with this key, if it needs one to learn the names.
     MigratedTypesForKey { kind: KindId, key: Vec<u8> },

@@ -8,7 +8,7 @@
 //! | A projection or a part | `projection::identity` |
 //! | The home of a grain | `grain::durable::rehomed` |
 //!
-//! A migrated field is not stored, so `grain::migrated_types` compares it with the running nodes.
+//! A migrated field is not stored, so `grain::migration` compares it with the running nodes.
 
 pub(super) mod actor_fields;
 pub(super) mod actor_names;

@@ -1,4 +1,4 @@
-//! Compares the names of [migrated](super::GrainKind::migrate) fields that a [start](super::migrated_types) could not.
+//! Compares the names of [migrated](crate::grain::GrainKind::migrate) fields that a [start](super::migrated_types) could not.
 //!
 //! A factory shows the names only for a key, and there is none until a grain has run. Until then, there is also no value
 //! to lose. So a node of a new release starts, and notes itself as a *successor* on the hosts of the release that it
@@ -9,25 +9,25 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-use super::Registration;
+use super::Migration;
 use super::migrated_types::{ask, learn_names_for_key};
-use super::migration::Migration;
-use super::proto::Request;
 use crate::actor::SendFault;
 use crate::base::join::join_all;
 use crate::cluster::Cluster;
+use crate::grain::Registration;
+use crate::grain::proto::Request;
 use crate::remote::{ControlError, NodeId};
 
 /// The nodes that a kind's first grain on this node waits for.
 #[derive(Default)]
-pub(super) struct Successors {
+pub(in crate::grain) struct Successors {
     /// Set under the lock of `waiting`, so a successor is either noted in time, or is sent the grain's key.
     has_run_grain: AtomicBool,
     waiting: Mutex<Vec<NodeId>>,
 }
 
 impl Successors {
-    pub(super) fn add(&self, node: NodeId) {
+    pub(in crate::grain) fn add(&self, node: NodeId) {
         let mut waiting = self.waiting.lock();
         if !self.has_run_grain.load(Ordering::Relaxed) && !waiting.contains(&node) {
             waiting.push(node);
@@ -41,13 +41,17 @@ impl Successors {
 
 impl Migration {
     /// Returns `false` if a new grain must wait for [`compare_with_successors`].
-    pub(super) fn admits_new_grain(&self) -> bool {
+    pub(in crate::grain) fn admits_new_grain(&self) -> bool {
         let successors = &self.successors;
         successors.has_run_grain.load(Ordering::Relaxed) || successors.waiting.lock().is_empty()
     }
 
     /// Notes a grain that the factory has created. Returns `false` if a successor has not been compared.
-    pub(super) fn note_grain(&self, grain: &mut dyn Any, key: impl FnOnce() -> Vec<u8>) -> bool {
+    pub(in crate::grain) fn note_grain(
+        &self,
+        grain: &mut dyn Any,
+        key: impl FnOnce() -> Vec<u8>,
+    ) -> bool {
         let successors = &self.successors;
         if successors.has_run_grain.load(Ordering::Relaxed) {
             return true;
@@ -69,7 +73,7 @@ impl Migration {
 ///
 /// # Errors
 /// Fails if a successor would lose a value. It then remains, since it may be replaced by one that does not.
-pub(super) async fn compare_with_successors(
+pub(in crate::grain) async fn compare_with_successors(
     cluster: &Cluster,
     kind: &Registration,
     key: &[u8],

@@ -1,8 +1,8 @@
-//! Tells which [migrated](super::GrainKind::migrate) field a value from another release belongs to.
+//! Tells which [migrated](crate::grain::GrainKind::migrate) field a value from another release belongs to.
 //!
 //! `migrate` gets only a function, so a field's name is found by the address that the function returns for a grain.
 //! `migrate_as` declares the name instead. Values are matched by their names, and those that share a name or have none are
-//! matched by their order. Those must [differ in their types](super::migration::Migration::check_names), so that a start
+//! matched by their order. Those must [differ in their types](super::Migration::check_names), so that a start
 //! notices a change of that order.
 
 use std::ops::Range;
@@ -14,15 +14,15 @@ pub struct FieldAddresses(Vec<(&'static str, Range<usize>)>);
 
 /// Identifies a migrated field.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Label<'a> {
+pub(in crate::grain) struct Label<'a> {
     /// The declared name, or that of the grain's field. A value behind a pointer, or in a grain without named fields, has
     /// an empty name unless it declares one.
-    pub(super) name: &'a [u8],
+    pub(in crate::grain) name: &'a [u8],
     /// The value is only a part of the named field.
-    pub(super) is_part: bool,
+    pub(in crate::grain) is_part: bool,
 }
 
-pub(super) fn memory_of<T>(value: *const T) -> Range<usize> {
+pub(in crate::grain) fn memory_of<T>(value: *const T) -> Range<usize> {
     value.addr()..value.addr() + size_of::<T>()
 }
 
@@ -32,7 +32,7 @@ impl FieldAddresses {
         self.0.push((name, memory_of(field)));
     }
 
-    pub(super) fn label(&self, value: &Range<usize>) -> Label<'static> {
+    pub(in crate::grain) fn label(&self, value: &Range<usize>) -> Label<'static> {
         // A value without a size may have the address of any other field.
         if value.is_empty() {
             return Label::default();
@@ -50,13 +50,13 @@ impl FieldAddresses {
 
 impl Label<'_> {
     /// Returns `true` if the names alone show that the two labels stand for the same field.
-    pub(super) fn is_same_field(self, other: Label<'_>) -> bool {
+    pub(in crate::grain) fn is_same_field(self, other: Label<'_>) -> bool {
         !self.name.is_empty() && !self.is_part && self.name == other.name
     }
 }
 
 /// Returns the position in `own` for each of `sent`, if it has one.
-pub(super) fn match_labels(sent: &[Label<'_>], own: &[Label<'_>]) -> Vec<Option<usize>> {
+pub(in crate::grain) fn match_labels(sent: &[Label<'_>], own: &[Label<'_>]) -> Vec<Option<usize>> {
     let mut positions = vec![None; sent.len()];
     for (position, ours) in own.iter().enumerate() {
         let mut candidates = sent.iter().zip(&mut positions);

@@ -1,11 +1,15 @@
 //! Encodes and restores the [migrated](super::GrainKind::migrate) fields of a grain that moves.
 //!
-//! Each field is sent with its [label](super::field_labels), in the order of registration. Another release may have
+//! Each field is sent with its [label](field_labels), in the order of registration. Another release may have
 //! sent more or fewer fields, or values with fields that this one does not know. An activation carries those to its
 //! next handoff, so that they outlast a rollback. A field that could not be encoded has no bytes.
 //!
 //! A later release may reuse the position of a removed field. So each value has the ID of the program that has set it,
 //! and only that program restores a carried value which no name identifies.
+
+pub(super) mod field_labels;
+pub(super) mod first_grain;
+mod migrated_types;
 
 use std::any::Any;
 use std::fmt::Display;
@@ -16,8 +20,8 @@ use std::sync::OnceLock;
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::field_labels::{FieldAddresses, Label, match_labels};
-use super::first_grain::Successors;
+use self::field_labels::{FieldAddresses, Label, match_labels};
+use self::first_grain::Successors;
 use super::proto::{MigratedFields, ProgramId};
 use crate::wire::differences::SkippedSetField;
 use crate::wire::{

@@ -1,4 +1,4 @@
-//! Refuses the start of a node that could not read the [migrated](super::GrainKind::migrate) fields of the running
+//! Refuses the start of a node that could not read the [migrated](crate::grain::GrainKind::migrate) fields of the running
 //! nodes' grains, that may have renamed one of them or their kind, or that migrates a value whose format akt cannot examine.
 //!
 //! Those fields are in no store, so the running nodes describe their names and types. Each also remembers those of the
@@ -11,13 +11,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::migration::Migration;
-use super::proto::{MigratedFields, MigratedKind, ProgramId, Request, Response};
-use super::service::Service;
-use super::{GrainsBuilder, GrainsError, Registration, executable};
+use super::Migration;
 use crate::base::join::join_all;
 use crate::base::{panic, time};
 use crate::cluster::Cluster;
+use crate::grain::proto::{MigratedFields, MigratedKind, ProgramId, Request, Response};
+use crate::grain::service::Service;
+use crate::grain::{GrainsBuilder, GrainsError, Registration, executable};
 use crate::remote::{ControlError, NodeId};
 use crate::supervision::Failure;
 use crate::wire::{KindId, TypeShape, is_same_type_name};
@@ -233,7 +233,7 @@ impl GrainsBuilder {
 
 impl Service {
     /// Describes the migrated fields of this node's kinds, with what their activations have shown since the start.
-    pub(super) fn describe_migrated_types(&self) -> Response {
+    pub(in crate::grain) fn describe_migrated_types(&self) -> Response {
         let mut kinds = self.coordinator().hosting.migrated.clone();
         for described in &mut kinds {
             if let Some((_, migration)) = self.migrating_kind(KindId::of(&described.name)) {
@@ -245,14 +245,14 @@ impl Service {
         Response::MigratedTypes(kinds)
     }
 
-    pub(super) fn add_successor(&self, node: NodeId, kinds: &[KindId]) {
+    pub(in crate::grain) fn add_successor(&self, node: NodeId, kinds: &[KindId]) {
         for (_, migration) in kinds.iter().filter_map(|id| self.migrating_kind(*id)) {
             migration.successors.add(node);
         }
     }
 
     /// If the factory panics, the names stay unknown, which the requester sees.
-    pub(super) fn learn_migrated_names(&self, id: KindId, key: &[u8]) {
+    pub(in crate::grain) fn learn_migrated_names(&self, id: KindId, key: &[u8]) {
         if let Some((kind, migration)) = self.migrating_kind(id) {
             drop(learn_names_for_key(kind, migration, key));
         }
@@ -348,7 +348,7 @@ fn share_names(running: &mut [(NodeId, MigratedKind)]) {
 }
 
 /// Calls the factory if the names are still unknown. Returns `false` if the kind cannot decode the key.
-pub(super) fn learn_names_for_key(
+pub(in crate::grain) fn learn_names_for_key(
     kind: &Registration,
     migration: &Migration,
     key: &[u8],
@@ -399,7 +399,7 @@ impl MigratedFields {
     }
 
     /// Reports a lost value together with a gained one, because a rename cannot be told from a replacement.
-    pub(super) fn problem_matching(&self, sent: &Self) -> Option<String> {
+    pub(in crate::grain) fn problem_matching(&self, sent: &Self) -> Option<String> {
         let lost = sent.names_missing_in(self);
         let gained = self.names_missing_in(sent);
         let old = lost.first()?;
@@ -415,7 +415,7 @@ impl MigratedFields {
     }
 
     /// Says why a node with these fields would fail to read, or misread, one of the fields `sent`.
-    pub(super) fn problem_reading(&self, sent: &Self) -> Option<String> {
+    pub(in crate::grain) fn problem_reading(&self, sent: &Self) -> Option<String> {
         let (Some(_), Some(names)) = (&self.names, &sent.names) else {
             return problem_reading_in_order(&self.types, &sent.types);
         };
@@ -469,7 +469,7 @@ fn resembles(first: &MigratedKind, second: &MigratedKind) -> bool {
         || (*types == second.fields.types && types.iter().any(TypeShape::has_message))
 }
 
-pub(super) async fn ask(
+pub(in crate::grain) async fn ask(
     cluster: &Cluster,
     node: NodeId,
     request: &Request,
