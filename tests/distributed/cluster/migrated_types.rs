@@ -706,11 +706,16 @@ async fn factory_that_panics_at_the_start_needs_declared_names_in_a_new_release(
 
     let restarted = join(same, &old).await;
     restarted.shutdown().await;
+    // The grain may have moved to that node, whose factory never works.
+    let high = old.grain::<Range>(1).raise().await;
 
     let ready = Arc::new(AtomicBool::new(true));
     let kept = late(&ready).migrate_as("high", |range| &mut range.retries);
     let kept = replace(old, member("kept", &[]).grain_kind(kept)).await;
-    assert_eq!(kept.grain::<Range>(1).retries().await, Ok(1));
+    assert_eq!(
+        kept.grain::<Range>(1).retries().await.ok(),
+        Some(high.unwrap())
+    );
     let rolled_back = member("rolled-back", &[]).grain_kind(first(&never));
     for node in [join(rolled_back, &kept).await, kept] {
         node.shutdown().await;

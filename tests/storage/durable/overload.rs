@@ -610,7 +610,9 @@ async fn timeout_counts_the_wait_for_the_server_but_not_for_the_client() {
     assert_eq!(read_status(patient).await, "200");
 
     // A node counts as behind for 10 ms after its last late request.
-    tokio::time::sleep(Duration::from_millis(20)).await;
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_millis(20)).await;
+    tokio::time::resume();
     slow.write_all(b"{}").await.unwrap();
     assert_eq!(read_status(slow).await, "200");
     assert_eq!(handled.load(Ordering::Relaxed), 2);

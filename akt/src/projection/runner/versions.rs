@@ -205,7 +205,9 @@ mod tests {
     #[test]
     fn rebuild_runs_on_the_nodes_of_the_newest_executable() {
         for second_executable in [1, 2] {
-            let mut sim = Simulation::new(1, 2, |_, node| node.grain::<Lamp>());
+            let mut sim = Simulation::new(1, 2, |_, node| {
+                node.grain::<Lamp>().seeds(["10.0.0.1:7000"])
+            });
             let first = start(&mut sim, 0, 1);
             sim.run_on(0, |node| async move {
                 for key in 0..KEYS {
