@@ -160,6 +160,15 @@ async fn write_state(node: &Node) {
     grain.write(DATA.into()).await.unwrap();
 }
 
+/// The key sorts at a random place, as a UUID does.
+async fn write_keyed_state(node: &Node) {
+    let number = numbers(1).start;
+    let key = format!("{:032x}", number.wrapping_mul(0x1e37_79b9_7f4a_7c15));
+    let grain = node.grain::<Register>(number % GRAINS);
+    let write = grain.write(DATA.into()).idempotency_key(key);
+    write.await.unwrap();
+}
+
 async fn write_event(node: &Node) {
     let grain = node.grain::<Journaled>(numbers(1).start % GRAINS);
     grain.write(DATA.into()).await.unwrap();
@@ -182,6 +191,7 @@ async fn compare(name: &str, node: NodeBuilder, encrypted: NodeBuilder, plain: P
     let encrypted = start(encrypted).await;
     let plain = &*Box::leak(Box::new(plain));
     let state = move || write_state(node);
+    let keyed = move || write_keyed_state(node);
     let event = move || write_event(node);
     let recover =
         move |events: i64| async move { node.grain::<Journaled>(events).stop().await.unwrap() };
@@ -197,6 +207,7 @@ async fn compare(name: &str, node: NodeBuilder, encrypted: NodeBuilder, plain: P
                 rate(1, || plain.insert(CALLERS)).await * CALLERS as f64,
             ),
             ("writes/s, durable state", rate(CALLERS, state).await),
+            ("writes/s, durable state, keyed", rate(CALLERS, keyed).await),
             (
                 "writes/s, durable state, encrypted",
                 rate(CALLERS, move || write_state(encrypted)).await,

@@ -22,8 +22,8 @@ const GRAINS: u64 = 200;
 const CALLERS: u64 = 256;
 const PERIOD: Duration = Duration::from_secs(1);
 
-/// Fills the default window, so that each further key is looked up and pushes one out.
-const WINDOW: u64 = 1025;
+/// The keys that a busy grain has stored before it is measured.
+const STORED_KEYS: u64 = 1025;
 
 #[grain(key = String, name = "Till", durable)]
 #[derive(Default)]
@@ -97,13 +97,13 @@ async fn round(node: &'static Node, round: u64) -> Vec<(&'static str, f64)> {
         1e6 / rate(1, stop).await
     };
     vec![
-        ("writes/s, full windows", rate(CALLERS, full).await),
+        ("writes/s, busy grains", rate(CALLERS, full).await),
         ("writes/s, new grains", rate(CALLERS, young).await),
         ("writes/s, one grain", rate(CALLERS, hot).await),
         ("writes/s, a grain's first", rate(CALLERS, first).await),
         ("µs, one caller", 1e6 / rate(1, full).await),
         ("µs, activation, no keys", activation("none").await),
-        ("µs, activation, 1,025 keys", activation("window").await),
+        ("µs, activation, 1,025 keys", activation("some").await),
         ("µs, activation, 20,000 keys", activation("many").await),
     ]
 }
@@ -113,12 +113,12 @@ async fn measure(name: &str, url: String) {
     let node = builder.store(url).grain::<Till>().start().await.unwrap();
     let node = &*Box::leak(Box::new(node));
     for grain in 0..GRAINS {
-        fill(node, format!("full {grain}"), WINDOW).await;
+        fill(node, format!("full {grain}"), STORED_KEYS).await;
     }
     for (grain, keys) in [
-        ("hot", WINDOW),
+        ("hot", STORED_KEYS),
         ("none", 0),
-        ("window", WINDOW),
+        ("some", STORED_KEYS),
         ("many", 20_000),
     ] {
         fill(node, grain.to_owned(), keys).await;
