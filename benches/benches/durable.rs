@@ -33,13 +33,18 @@ const TABLE: &str =
 
 #[grain(key = i64, name = "akt-benches.Register", durable)]
 #[derive(Default)]
-struct Register(Vec<u8>);
+struct Register {
+    data: Vec<u8>,
+    /// A handler that leaves its state unchanged writes nothing.
+    writes: u64,
+}
 
 #[handlers]
 impl Register {
     #[handler]
     pub fn write(&mut self, data: Vec<u8>) {
-        self.0 = data;
+        self.data = data;
+        self.writes += 1;
     }
 }
 

@@ -45,18 +45,23 @@ static RECEIVED: AtomicU64 = AtomicU64::new(0);
 // The `durable` benchmark stores kinds with the default names in the same database.
 #[grain(key = u64, name = "writes.Register", durable)]
 #[derive(Default)]
-struct Register(Vec<u8>);
+struct Register {
+    data: Vec<u8>,
+    /// A handler that leaves its state unchanged writes nothing.
+    writes: u64,
+}
 
 #[handlers]
 impl Register {
     #[handler]
     pub fn write(&mut self, data: Vec<u8>) {
-        self.0 = data;
+        self.data = data;
+        self.writes += 1;
     }
 
     #[handler]
     pub fn pass_on(&mut self, to: u64, data: Vec<u8>, ctx: &mut Ctx<Self>) {
-        self.0.clone_from(&data);
+        self.write(data.clone());
         SENT.fetch_add(1, Ordering::Relaxed);
         let recipient = ctx.grain::<Self>(to);
         ctx.send_durable(recipient.receive(data));
@@ -64,7 +69,7 @@ impl Register {
 
     #[handler]
     pub fn receive(&mut self, data: Vec<u8>) {
-        self.0 = data;
+        self.write(data);
         RECEIVED.fetch_add(1, Ordering::Relaxed);
     }
 }
