@@ -71,7 +71,7 @@ pub use event::Lifecycle;
 #[cfg(feature = "testkit")]
 pub(crate) use mailbox::custom::Arguments as MessageArguments;
 pub use mailbox::custom::{Mailbox, MailboxEntry, MailboxFactory, MessageInfo, PushOutcome};
-pub(crate) use mailbox::insistence::is_insistent;
+pub(crate) use mailbox::insistence::{Insistence, is_insistent};
 #[cfg(feature = "remote")]
 pub(crate) use mailbox::insistence::{exceeds_capacity, unless_exceeding};
 pub use mailbox::kind::{MailboxKind, Overflow};

@@ -86,6 +86,8 @@ enum Recipient {
     DecodedGrain,
     /// A router, whose other routees have capacity.
     Broadcast,
+    /// A router that other nodes can call.
+    BroadcastPool,
 }
 
 fn owns<G: Grain>(node: &Node, key: &G::Key) -> bool {
@@ -129,6 +131,16 @@ async fn deliver(node: Node, key: u64, recipient: Recipient) -> Vec<u64> {
             send(router.reference().into()).await;
             full.items().await.unwrap()
         }
+        Recipient::BroadcastPool => {
+            let sender = sender.clone();
+            let pool = Router::<ActorTray>::pool(node.system()).name("trays");
+            let pool = pool.size(1).broadcast();
+            let pool = pool.routees(|spawn| spawn.mailbox(MailboxKind::bounded(4)));
+            let pool = pool.spawn_with(move || ActorTray(Vec::new(), sender.clone()));
+            let pool = pool.await.unwrap();
+            send(pool.reference().into()).await;
+            pool.items().await.unwrap()
+        }
         Recipient::Grain | Recipient::DecodedGrain => {
             let mut keys = (0..1000).map(|it| (key, it));
             let own = keys.find(|it| owns::<GrainTray>(&node, it));
@@ -170,6 +182,7 @@ fn tells_reach_a_full_recipient_that_waits_for_their_sender() {
         (1, Recipient::Grain),
         (0, Recipient::DecodedGrain),
         (0, Recipient::Broadcast),
+        (1, Recipient::BroadcastPool),
         (0, Recipient::Actor(rejecting)),
         (1, Recipient::Actor(rejecting)),
         (0, Recipient::Actor(priority)),

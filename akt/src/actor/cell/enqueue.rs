@@ -101,7 +101,6 @@ impl Counted {
     }
 
     /// Like [`hand_over`](Self::hand_over), for a call from another node.
-    #[cfg(feature = "cluster")]
     pub(crate) fn hand_over_inbound(&self, call: InboundCall) -> Result<(), InboundCall> {
         let mut unsent = Some(Box::new(call));
         (self.base().vtable().new_message)(None, &mut |message| {

@@ -7,7 +7,7 @@ use std::task::Poll;
 
 /// What a `send` does about a full mailbox. Each level includes the earlier ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::actor) enum Insistence {
+pub(crate) enum Insistence {
     /// It follows the mailbox's policy.
     None,
     /// It also waits for a built-in mailbox that would return the message.
@@ -27,7 +27,7 @@ impl Insistence {
     }
 
     /// Applies to the send that `poll` polls.
-    pub(in crate::actor) fn apply<R>(self, poll: impl FnOnce() -> R) -> R {
+    pub(crate) fn apply<R>(self, poll: impl FnOnce() -> R) -> R {
         struct Restore(Insistence);
 
         impl Drop for Restore {

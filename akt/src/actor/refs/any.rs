@@ -423,6 +423,11 @@ impl AnyRef {
         }
     }
 
+    /// Enqueues a serialized call that has been accepted already, ignoring the capacity.
+    pub(crate) fn hand_over_inbound(&self, call: InboundCall) -> Result<(), InboundCall> {
+        self.0.hand_over_inbound(call)
+    }
+
     /// The typed reference, if the actor's protocol is `P`.
     #[must_use]
     pub fn downcast<P: Protocol>(&self) -> Option<ActorRef<P>> {
@@ -512,9 +517,5 @@ impl AnyRef {
     /// Enqueues a message that another actor had accepted, ignoring the capacity.
     pub(crate) fn hand_over(&self, message: &mut dyn AnyMessage) -> Result<(), SendFault> {
         self.0.hand_over(message)
-    }
-
-    pub(crate) fn hand_over_inbound(&self, call: InboundCall) -> Result<(), InboundCall> {
-        self.0.hand_over_inbound(call)
     }
 }

@@ -2,7 +2,6 @@
 
 pub(crate) mod codec;
 pub(crate) mod loopback;
-#[cfg(feature = "cluster")]
 mod marker;
 pub(super) mod method;
 pub(super) mod name;

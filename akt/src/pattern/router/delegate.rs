@@ -1,6 +1,7 @@
 //! Lets a pool's supervisor stand for the pool in lookups and on other nodes.
 
 use std::any::{Any, TypeId};
+use std::mem::take;
 use std::sync::{Arc, Weak};
 
 use crate::actor::call::message_context::Scope;
@@ -10,8 +11,8 @@ use crate::actor::refs::target::Delegate;
 use crate::actor::remoting::codec::decode_into;
 use crate::actor::reply::refused;
 use crate::actor::{
-    Actor, ActorRef, AnyRef, DeadLetter, DeadLetterReason, InboundCall, Protocol, RefTarget,
-    SendFault, StopKind, Unsent,
+    Actor, ActorRef, AnyRef, DeadLetter, DeadLetterReason, InboundCall, Insistence, Protocol,
+    RefTarget, SendFault, StopKind, Unsent,
 };
 use crate::base::panic::contain;
 use crate::pattern::router::supervisor::Work;
@@ -33,6 +34,22 @@ impl<A: Actor> PoolDelegate<A> {
     fn target(&self) -> Option<Target<A::Protocol>> {
         let core = self.0.upgrade()?;
         Some(Target { core, hash: None })
+    }
+
+    /// The pool cannot wait for a routee, so a committed tell exceeds a full mailbox at once.
+    fn fan_out_committed(target: &Target<A::Protocol>, mut call: InboundCall, supervisor: &AnyRef) {
+        let charges = call.extras.as_mut().map(|extras| take(&mut extras.charges));
+        Insistence::Exceeds.apply(|| Self::fan_out(target, call, supervisor));
+
+        // The call counts toward its sender's backlog until all routees have taken it, which limits the excess.
+        if let Some(charges) = charges.filter(|charges| !charges.is_empty()) {
+            let charges = Arc::new(charges);
+            let table = target.core.tables.load();
+            for routee in table.routees.iter().filter_map(|it| it.actor.local()) {
+                let charges = Arc::clone(&charges);
+                drop(routee.hand_over_inbound(InboundCall::marker(move || drop(charges))));
+            }
+        }
     }
 
     fn fan_out(target: &Target<A::Protocol>, call: InboundCall, supervisor: &AnyRef) {
@@ -73,7 +90,13 @@ impl<A: Actor> Delegate for PoolDelegate<A> {
             // Only a decoded message can be copied, and a connection's reader must not decode.
             let supervisor = supervisor.clone();
             let _ = mailbox.deliver_or_note(Work::Do(Box::new(move |_| {
-                contain(|| Self::fan_out(&target, call, &supervisor));
+                contain(|| {
+                    if call.is_committed {
+                        Self::fan_out_committed(&target, call, &supervisor);
+                    } else {
+                        Self::fan_out(&target, call, &supervisor);
+                    }
+                });
             })));
             return Ok(());
         }
