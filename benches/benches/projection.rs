@@ -203,7 +203,9 @@ async fn lag(writer: &Node, url: &str) {
     println!("{peak:9.0} events/s, peak write rate");
     // The second node learns of the writes only by polling the store. It hosts no sensors, because
     // only one cluster on a store may host a kind.
-    let another = builder(url).start().await.unwrap();
+    // It lacks the other projections, so its own would look like one of them under a new name.
+    let another = builder(url).accept_schema("another");
+    let another = another.start().await.unwrap();
     for (name, reader) in [("same", writer.clone()), ("another", another)] {
         let lags = Arc::new(Mutex::new(Vec::new()));
         let handler_lags = Arc::clone(&lags);
