@@ -432,6 +432,8 @@ async fn no_plan_depends_on_the_statistics() {
     const ROWS: u64 = 100_000;
     /// The index of any table has more pages than this.
     const MOST_BUFFERS: f64 = 300.0;
+    /// What a statement may read besides those, for each row that it returns.
+    const BUFFERS_PER_ROW: u32 = 5;
     const TABLES: [&str; 3] = ["akt_entities", "akt_records", "akt_events"];
 
     // The rows at the last analysis, and those that are added before the plans are made.
@@ -468,9 +470,10 @@ async fn no_plan_depends_on_the_statistics() {
         meter.reset().await;
         exercise(&meter, &node, 10).await;
 
+        // A background job may list a page of the new rows meanwhile, with a lookup in an index for each.
         let sql = format!(
-            "SELECT (shared_blks_hit + shared_blks_read)::float8 / calls, query FROM pg_stat_statements
-            WHERE {OWN} ORDER BY 1 DESC LIMIT 1"
+            "SELECT (shared_blks_hit + shared_blks_read - {BUFFERS_PER_ROW} * rows)::float8 / calls, query
+            FROM pg_stat_statements WHERE {OWN} ORDER BY 1 DESC LIMIT 1"
         );
         let worst = meter.client.query_one(&sql, &[]).await.unwrap();
         let buffers: f64 = worst.get(0);
