@@ -13,8 +13,11 @@ const VARIANT: &str = "akt.variant ";
 /// Starts the names that akt adds to a field's own.
 const RESERVED: &str = "akt.";
 
-/// Starts an entry that has no owner, and identifies the key type of a durable map.
+/// Starts an entry that has no owner, and identifies the key type of a durable map or of an index.
 const MAP_KEY: &str = "akt.map ";
+
+/// Stands between the name and the version of an index in such an entry. No field's name contains it.
+const INDEX_VERSION: char = '@';
 
 /// Each entry is `Owner::name`, followed by `|former` for each former name. A dropped field has only
 /// a former name. The owner is a type, a variant or a handler. This is part of the stored format.
@@ -167,20 +170,30 @@ impl FieldNames {
         self.0.insert(format!("{MAP_KEY}{field} {layout}"));
     }
 
+    /// Another version is rebuilt, so it may have other discriminants.
+    pub(in crate::persistence) fn add_index_key(&mut self, name: &str, version: u64, layout: &str) {
+        self.add_map_key(&format!("{name}{INDEX_VERSION}{version}"), layout);
+    }
+
     pub(in crate::persistence) fn map_keys(&self) -> impl Iterator<Item = &String> {
         self.0.iter().filter(|entry| entry.starts_with(MAP_KEY))
     }
 
-    /// Describes a variant in a map's key that `current` encodes differently.
+    /// Describes a variant in the key of a map or an index that `current` encodes differently.
     pub(in crate::persistence) fn moved_map_key(&self, current: &Self) -> Option<String> {
         self.map_keys().find_map(|entry| {
             let (field, before) = entry.strip_prefix(MAP_KEY)?.split_once(' ')?;
             let prefix = format!("{MAP_KEY}{field} ");
             let now = current.map_keys().find_map(|it| it.strip_prefix(&prefix))?;
             let variant = moved_variant(before, now)?;
-            Some(format!(
-                "the keys of `{field}` had the variant `{variant}`; keep its discriminant and its place in the key"
-            ))
+            Some(match field.split_once(INDEX_VERSION) {
+                Some((index, _)) => format!(
+                    "the index `{index}` had the variant `{variant}`; keep its discriminant, or raise the index's `version`"
+                ),
+                None => format!(
+                    "the keys of `{field}` had the variant `{variant}`; keep its discriminant and its place in the key"
+                ),
+            })
         })
     }
 

@@ -22,6 +22,7 @@ use super::store::{
 use super::{DurableOptions, OrderedKey, StoreError};
 use crate::actor::StoredState;
 use crate::base::panic::{catch, discard};
+use crate::persistence::ordered::layout::has_enum;
 use crate::system::ActorSystem;
 
 /// An index of the grains of kind `G`, by a value of type `V`. Pass it to `Node::index`.
@@ -74,6 +75,7 @@ pub struct IndexSpec {
     pub(crate) is_optional: bool,
     version: u64,
     format: fn() -> String,
+    layout: fn() -> String,
 }
 
 impl IndexSpec {
@@ -87,6 +89,7 @@ impl IndexSpec {
             is_optional: false,
             version,
             format: V::ordered_format,
+            layout: V::ordered_layout,
         }
     }
 
@@ -111,6 +114,12 @@ impl IndexSpec {
             "shared"
         };
         format!("{}:{}:{mode}:{}", self.name, self.version, (self.format)()).into()
+    }
+
+    /// Returns the version and the layout if the values contain an enum, whose discriminants the name does not show.
+    pub(in crate::persistence) fn enum_layout(&self) -> Option<(u64, String)> {
+        let layout = (self.layout)();
+        has_enum(&layout).then_some((self.version, layout))
     }
 
     /// Returns the value of `state`, or fails if the index cannot hold it.

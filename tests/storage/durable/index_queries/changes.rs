@@ -113,6 +113,7 @@ release! { Scaled, [durable(version = 2, from(ItemV1))], #[index] size: u8, Self
 release! { Few, [durable], #[index] stage: Two, Self::by_stage(), [Two::Open, Two::Closed, Two::Closed] }
 release! { More, [durable], #[index] stage: Four, Self::by_stage(), [Four::Open, Four::Closed, Four::Paused] }
 release! { Renumbered, [durable], #[index] stage: Shifted, Self::by_stage(), [Shifted::Open, Shifted::Closed, Shifted::Paused] }
+release! { Reindexed, [durable], #[index(version = 2)] stage: Shifted, Self::by_stage(), [Shifted::Open, Shifted::Closed, Shifted::Closed] }
 
 struct Case {
     name: &'static str,
@@ -140,6 +141,9 @@ fn cases() -> Vec<Case> {
         case("index_removed", Narrow::RELEASE, Unindexed::RELEASE, 1, None),
         case("index_version", Narrow::RELEASE, Rebuilt::RELEASE, 1, None),
         case("variants_renumbered", Few::RELEASE, Renumbered::RELEASE, 1, Some("`version`")),
+        // No sample of the stored grains shows this, but the old hosts can still write such a value.
+        case("unused_variant_renumbered", Few::RELEASE, Renumbered::RELEASE, 0, Some("`Closed=2`")),
+        case("renumbered_with_version", Few::RELEASE, Reindexed::RELEASE, 1, None),
         case("state_version", Narrow::RELEASE, Scaled::RELEASE, 1, Some("`version`")),
     ]
 }

@@ -148,6 +148,11 @@ impl SchemaRecord {
         for (name, layout) in map_keys {
             fields.add_map_key(name, &layout);
         }
+        for index in types.options().indexes() {
+            if let Some((version, layout)) = index.enum_layout() {
+                fields.add_index_key(index.name, version, &layout);
+            }
+        }
         numbers.extend(fields.0.iter().map(|names| stable_id(names)));
         let all = Types::new(&key, fields, &numbers);
         let declared = DeclaredFields::of(kind).is_required;
