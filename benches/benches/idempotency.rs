@@ -96,8 +96,16 @@ async fn round(node: &'static Node, round: u64) -> Vec<(&'static str, f64)> {
         let stop = move || async move { node.grain::<Till>(grain.into()).stop().await.unwrap() };
         1e6 / rate(1, stop).await
     };
+    // A grain that has stayed active since its first key never looks one up.
+    for grain in 0..GRAINS {
+        let till = node.grain::<Till>(format!("full {grain}"));
+        till.stop().await.unwrap();
+    }
     vec![
-        ("writes/s, busy grains", rate(CALLERS, full).await),
+        (
+            "writes/s, reactivated busy grains",
+            rate(CALLERS, full).await,
+        ),
         ("writes/s, new grains", rate(CALLERS, young).await),
         ("writes/s, one grain", rate(CALLERS, hot).await),
         ("writes/s, a grain's first", rate(CALLERS, first).await),
