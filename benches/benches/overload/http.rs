@@ -51,7 +51,7 @@ impl Pool {
         }
         self.idle.lock().unwrap().push_back(stream);
         match status {
-            // The node's timeout does not cover the time that a request waits in its socket.
+            // The node cannot know how long the request and its response spend outside it.
             Ok(204) if began.elapsed() <= HTTP_TIMEOUT => Outcome::Served,
             Ok(503) => Outcome::Refused,
             _ => Outcome::Failed,

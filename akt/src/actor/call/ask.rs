@@ -140,7 +140,8 @@ impl<'a, P: Protocol + Send, T: Send + 'static, E: Send + 'static> Call<'a, P, T
     /// Sets a timeout for the ask, which includes any wait for capacity.
     ///
     /// After `limit`, the ask fails with [`Timeout`](AskError::Timeout), but the message may still
-    /// be handled. Nothing is sent until the call is awaited. A limit of a second or more can end 20 ms late.
+    /// be handled. Nothing is sent until the call is awaited. A limit of a second or more can start
+    /// 20 ms late, or later if all threads of the runtime are blocked at that time.
     ///
     /// A remote ask is also subject to the remoting timeout, which `limit` cannot extend. For a grain on
     /// this node, `limit` replaces the default timeout, which is the same as that of a remote ask.
