@@ -22,7 +22,9 @@ use crate::parse::attributes::{earlier_names, strip_named};
 use crate::parse::head::{Head, expected};
 use crate::parse::self_type;
 use crate::parse::status::status;
-use crate::parse::surrogate::{Scope, is_serde_option, lenient_surrogate, surrogate, trait_probes};
+use crate::parse::surrogate::{
+    Scope, adapted_wire_type, is_serde_option, lenient_surrogate, surrogate, trait_probes,
+};
 use crate::span::{around, at, item_of};
 use crate::syntax::{mentions, peeled};
 
@@ -373,6 +375,19 @@ pub(crate) fn self_type(ident: &Ident, generics: &Generics) -> Type {
     parse_quote!(#ident #arguments)
 }
 
+/// Adds what is known about a field's type to its codec.
+fn probed_codec(
+    codec: &TokenStream,
+    ty: &TokenStream,
+    scope: Scope<'_>,
+    is_exact: bool,
+) -> TokenStream {
+    let akt = scope.akt;
+    let traits = trait_probes(ty, scope, is_exact);
+    let sent = adapted_wire_type(ty, scope).into_iter();
+    quote!(#akt::Probed<#codec, #traits #(, #sent)*>)
+}
+
 /// Returns the surrogate of a field's type, in which `Self` is resolved.
 fn field_surrogate(
     ty: &TokenStream,
@@ -437,8 +452,7 @@ fn fields(
             if is_skipped {
                 return codec.clone();
             }
-            let traits = trait_probes(&ty, scope, is_exact);
-            quote!(#akt::Probed<#codec, #traits>)
+            probed_codec(codec, &ty, scope, is_exact)
         });
         // rkyv accepts one wrapper per field, and the user's own type may have a foreign name.
         let surrogate = field_surrogate(&ty, probed.as_ref(), scope, status)

@@ -101,6 +101,18 @@ pub(crate) fn trait_probes(ty: &dyn ToTokens, scope: Scope<'_>, compares: bool) 
     quote!({ #compared_by }, { #akt::probe!(HAS_SCHEMA, #ty) })
 }
 
+/// Returns the wire type that would stand for a field if it had no codec, or `None` if it needs no
+/// adapter. It is `()` if a part is not serializable.
+pub(crate) fn adapted_wire_type(ty: &TokenStream, scope: Scope<'_>) -> Option<TokenStream> {
+    let akt = scope.akt;
+    if Search::new(scope).is_generic(ty) {
+        return None;
+    }
+    let surrogate = surrogate(&syn::parse2(ty.clone()).ok()?, scope)?;
+    let sent = quote!(#surrogate::Sent);
+    Some(quote!(#akt::Either<{ #akt::probe!(HAS_SCHEMA, #sent) }, #sent, ()>))
+}
+
 /// Returns `true` for an `Option` that serde writes as a whole. Its schema then hides the `Option`, and
 /// so does not supply `None` for a missing value.
 pub(crate) fn is_serde_option(ty: &Type, via: &[Via]) -> bool {

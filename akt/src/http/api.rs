@@ -114,7 +114,7 @@ impl Api {
     /// `#[on(call)]` hook see the method `events`.
     ///
     /// # Panics
-    /// Panics if the events' JSON would contain a field with `#[redact]`. Give it `#[serde(skip_serializing)]`.
+    /// Panics if the events' JSON would contain a field with `#[redact]`, even inside a codec. Give it `#[serde(skip_serializing)]`.
     pub fn events<G: Grain + EventSourced>(mut self) -> Self {
         let operation = events::operation::<G>(&mut self);
         self.add::<G::Key>(G::Protocol::name().text, EVENTS, operation);

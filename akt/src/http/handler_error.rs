@@ -27,12 +27,12 @@ pub(super) fn without_cause(ty: WireType, error: AlignedBuffer) -> Result<Aligne
     let variant = Composite::parse(error.as_slice()).and_then(|error| error.variant);
     let name = variant.and_then(|names| names.split('|').next());
     let status = name.and_then(|name| ty.outline().statuses.get(name).copied());
-    Err(Problem::internal(describe(error.as_slice())).with_status(status))
+    Err(Problem::internal(describe(error.as_slice(), error.value_type)).with_status(status))
 }
 
 fn internal(error: &impl Wire) -> Problem {
     match encode_with_causes(error) {
-        Ok(error) => Problem::internal(describe(error.as_slice())),
+        Ok(error) => Problem::internal(describe(error.as_slice(), error.value_type)),
         Err(problem) => problem,
     }
 }
@@ -80,6 +80,7 @@ fn split_result(ty: WireType, encoded: &AlignedBuffer) -> Result<Answer, Problem
     let mut content = AlignedBuffer::new();
     content.extend_from_slice(result.field("0").unwrap_or_default());
     content.causes = encoded.causes;
+    content.value_type = encoded.value_type;
     if result.variant == Some("Ok") {
         return refuse_exposed_cause(content).map(Answer::Value);
     }

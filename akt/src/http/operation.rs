@@ -273,7 +273,7 @@ pub(super) fn refuse_exposed_cause(value: AlignedBuffer) -> Result<AlignedBuffer
     Err(Problem::internal(format_args!(
         "the response contains an internal error; return it as the handler's `Err`, or replace it \
          with a variant that clients may see: {}",
-        describe(value.as_slice())
+        describe(value.as_slice(), value.value_type)
     )))
 }
 

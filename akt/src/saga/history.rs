@@ -197,7 +197,7 @@ impl SagaHistory {
 }
 
 fn shown(stored: &[u8]) -> Option<String> {
-    format::payload(stored).ok().map(describe)
+    Some(describe(format::payload(stored).ok()?, None))
 }
 
 impl StepRecord {

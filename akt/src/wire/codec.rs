@@ -208,6 +208,7 @@ impl<T: Schema> Wire for T {
         arguments: Option<&'static Arguments>,
         out: &mut AlignedBuffer,
     ) -> Result<(), EncodeError> {
+        out.value_type = Some(T::describe);
         write_named(out, arguments, &|writer| self.put(writer))
     }
 
@@ -280,6 +281,7 @@ pub(crate) fn encode_adapted_named<T: 'static, A: Adapter<T>>(
     value: &T,
     out: &mut AlignedBuffer,
 ) -> Result<(), EncodeError> {
+    out.value_type = Some(<A::Owned as Schema>::describe);
     write_named(out, None, &|writer| A::put_named(value, writer))
 }
 
@@ -572,6 +574,12 @@ pub struct AlignedBuffer {
     pub(crate) marking: Option<super::Marking>,
     pub(crate) causes: Causes,
     pub(crate) read_back: ReadBack,
+    /// Describes the value in the named encoding, unless only its bytes were copied here.
+    #[cfg_attr(
+        not(any(feature = "cluster", feature = "persistence")),
+        allow(dead_code)
+    )]
+    pub(crate) value_type: Option<fn(&mut SchemaWriter)>,
 }
 
 impl Default for AlignedBuffer {
@@ -609,6 +617,7 @@ impl AlignedBuffer {
             marking: None,
             causes: Causes::None,
             read_back: ReadBack::Whole,
+            value_type: None,
         }
     }
 

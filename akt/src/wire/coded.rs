@@ -168,6 +168,10 @@ pub trait MessageCodec<T> {
     #[doc(hidden)]
     fn visit(_value: &T, _out: &mut NamedWriter<'_>) {}
 
+    /// Records the wire types inside a value, which may have hidden fields.
+    #[doc(hidden)]
+    fn annotate_parts(_schema: &mut SchemaWriter) {}
+
     /// Runs the checks of the messages that the codec finds in `value`.
     #[doc(hidden)]
     fn run_checks(_value: &T, _out: &mut NamedWriter<'_>) {}
@@ -420,6 +424,11 @@ pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     schema.has_serde_codec |= kind == CodecKind::Serde;
     if kind != CodecKind::Skip && <T::Codec as MessageCodec<T>>::may_skip_data() {
         schema.opaque_format = Some(<T::Codec as MessageCodec<T>>::NAME);
+    }
+
+    <T::Codec as MessageCodec<T>>::annotate_parts(schema);
+    if let Some(outline) = &mut schema.outline {
+        outline.secrets.is_serde_codec = kind == CodecKind::Serde;
     }
 }
 

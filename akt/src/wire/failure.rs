@@ -66,7 +66,7 @@ pub(crate) fn failure_inside<E: Wire>(error: &E) -> Option<Failure> {
     // The text is logged, and the cause may be in a field that logs must hide.
     #[cfg(any(feature = "cluster", feature = "persistence"))]
     if super::inspect::has_redacted_field(encoded.as_slice()) {
-        let shown = super::inspect::describe(encoded.as_slice());
+        let shown = super::inspect::describe(encoded.as_slice(), encoded.value_type);
         return Some(Failure::with_text(failure.is_retryable, &shown));
     }
     Some(failure)

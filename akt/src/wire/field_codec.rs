@@ -67,6 +67,10 @@ impl<C: MessageCodec<T>, T> MessageCodec<Self> for CodedField<C, T> {
     fn may_skip_data() -> bool {
         C::may_skip_data()
     }
+
+    fn annotate_parts(schema: &mut SchemaWriter) {
+        C::annotate_parts(schema);
+    }
 }
 
 impl<C: MessageCodec<T> + 'static, T: Send + 'static> Coded for CodedField<C, T> {

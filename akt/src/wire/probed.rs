@@ -15,7 +15,7 @@ use crate::wire::coded::{
 };
 use crate::wire::contents::secret_fields;
 use crate::wire::document::Structure;
-use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema};
+use crate::wire::{CodecError, MessageCodec, NamedWriter, Schema, SchemaWriter};
 
 /// The type has neither `PartialEq` nor `Debug`.
 pub const BY_NOTHING: u8 = 0;
@@ -355,26 +355,37 @@ impl<T: PartialEq + Debug> ComparesText<T> for ComparedBy<BY_BOTH> {}
 
 /// Visits the messages in a value, if the condition says that `T` is a wire type.
 pub trait Visits<T> {
+    /// Describes `T`.
+    const DESCRIBE: Option<fn(&mut SchemaWriter)>;
+
     /// Writes the value to `out`, whose purpose is a visit.
     fn visit(value: &T, out: &mut NamedWriter<'_>);
 }
 
 impl<T> Visits<T> for Condition<false> {
+    const DESCRIBE: Option<fn(&mut SchemaWriter)> = None;
+
     fn visit(_: &T, _: &mut NamedWriter<'_>) {}
 }
 
 impl<T: Schema> Visits<T> for Condition<true> {
+    const DESCRIBE: Option<fn(&mut SchemaWriter)> = Some(SchemaWriter::visit::<T>);
+
     fn visit(value: &T, out: &mut NamedWriter<'_>) {
         value.put(out);
     }
 }
 
 /// The codec `C`, which also refuses to change a value, and visits the messages in it.
+///
+/// `Sent` describes a value that is a wire type only through adapters, as `Vec<(usize, User)>` is.
 #[derive(Debug)]
-pub struct Probed<C, const BY: u8, const HAS_SCHEMA: bool>(PhantomData<C>);
+pub struct Probed<C, const BY: u8, const HAS_SCHEMA: bool, Sent = ()>(
+    PhantomData<(C, fn() -> Sent)>,
+);
 
-impl<T, C: MessageCodec<T>, const BY: u8, const HAS_SCHEMA: bool> MessageCodec<T>
-    for Probed<C, BY, HAS_SCHEMA>
+impl<T, C: MessageCodec<T>, const BY: u8, const HAS_SCHEMA: bool, Sent: Schema> MessageCodec<T>
+    for Probed<C, BY, HAS_SCHEMA, Sent>
 where
     ComparedBy<BY>: Compares<T>,
     Condition<HAS_SCHEMA>: Visits<T>,
@@ -464,6 +475,11 @@ where
 
     fn visit(value: &T, out: &mut NamedWriter<'_>) {
         <Condition<HAS_SCHEMA> as Visits<T>>::visit(value, out);
+    }
+
+    fn annotate_parts(schema: &mut SchemaWriter) {
+        schema.annotate_coded_part(<Condition<HAS_SCHEMA> as Visits<T>>::DESCRIBE);
+        schema.annotate_coded_part(Some(SchemaWriter::visit::<Sent>));
     }
 
     fn run_checks(value: &T, out: &mut NamedWriter<'_>) {

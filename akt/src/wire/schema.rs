@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use rkyv::{Archive, Deserialize, Serialize, bytecheck::CheckBytes};
 
 use crate::base::limits::WIRE_DEPTH;
+use crate::wire::redaction::SecretsOutline;
 use crate::wire::serde_info::SerdeOutline;
 use crate::wire::{
     NamedError, NamedReader, NamedWriter, Part, Wire, WireDecoder, WireEncoder, WireValidator,
@@ -150,14 +151,13 @@ pub struct SchemaWriter {
     /// The format of a part whose contents are not described, and which may not keep every value.
     #[cfg_attr(not(feature = "cluster"), allow(dead_code))]
     pub(super) opaque_format: Option<&'static str>,
-    pub(super) may_show_redacted: bool,
     /// Whether a part of the type declares a check.
     pub(super) has_check: bool,
     pub(super) has_failure: bool,
     /// A part has a codec that may leave data out.
     pub(super) skips_data: bool,
     /// While it is set, the parts of a type are listed here instead of being described.
-    outline: Option<Outline>,
+    pub(super) outline: Option<Outline>,
 }
 
 /// A wire type, as a value.
@@ -165,7 +165,7 @@ pub struct SchemaWriter {
 pub(crate) struct WireType {
     pub(crate) rust_name: &'static str,
     /// `None` for a description that is not that of one wire type, such as a field's.
-    id: Option<TypeId>,
+    pub(super) id: Option<TypeId>,
     describe: fn(&mut SchemaWriter),
 }
 
@@ -203,6 +203,7 @@ pub(crate) struct Outline {
     pub(crate) renamed: Vec<Renamed>,
     pub(crate) default_conflicts: Vec<super::DefaultConflict>,
     pub(crate) serde: SerdeOutline,
+    pub(super) secrets: SecretsOutline,
 }
 
 /// A field or variant that has `#[rename_from]`.
@@ -336,12 +337,6 @@ impl WireType {
 }
 
 impl SchemaWriter {
-    /// Notes that the type's `Debug` may show a redacted field. This is not part of the description.
-    #[doc(hidden)]
-    pub fn note_unredacted_debug(&mut self) {
-        self.may_show_redacted = true;
-    }
-
     /// Notes that the type declares a check. This is not part of the description.
     #[doc(hidden)]
     pub fn note_check(&mut self) {

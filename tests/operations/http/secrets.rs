@@ -104,8 +104,50 @@ fn redacted<T>(data: T) -> Redacted<T> {
 }
 
 #[message]
-#[derive(Debug)]
+#[derive(Debug, Serialize, Deserialize)]
 pub struct Session(#[redact] String);
+
+fn session() -> Session {
+    Session(SECRET.into())
+}
+
+#[message]
+#[derive(Debug)]
+pub struct SessionInCodedField(#[message(codec = json)] Vec<(usize, Session)>);
+
+#[message(codec = json)]
+#[derive(Debug, Serialize, Deserialize)]
+pub struct SessionInCodedType {
+    session: Session,
+    earlier: Option<Box<Self>>,
+}
+
+fn coded_session() -> SessionInCodedType {
+    SessionInCodedType {
+        session: session(),
+        earlier: None,
+    }
+}
+
+/// Its `Debug` impl shows the secret, and the codec stands between it and the argument.
+#[message]
+#[derive(Serialize, Deserialize)]
+pub struct Careless(#[redact] String);
+
+impl std::fmt::Debug for Careless {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+#[message]
+#[derive(Debug)]
+pub struct CarelessViaSerde(#[message(via(Careless = serde))] Careless);
+
+/// It has no mark, so a codec alone must hide nothing.
+#[message(codec = json)]
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Unmarked(String);
 
 #[message]
 #[derive(Debug, Serialize, Deserialize, thiserror::Error)]
@@ -260,6 +302,10 @@ cells! {
     redacted_at_the_top: Session = Session(SECRET.into()) => RESPONSES;
     redacted_nested: Rows<Session> = rows(Session(SECRET.into())) => RESPONSES;
     redacted_in_a_generic_type: Redacted<u8> = redacted(1_u8) => RESPONSES;
+    redacted_in_a_coded_field: SessionInCodedField = SessionInCodedField(vec![(1, session())]) => RESPONSES;
+    redacted_in_a_coded_type: SessionInCodedType = coded_session() => RESPONSES;
+    redacted_via_serde: CarelessViaSerde = CarelessViaSerde(Careless(SECRET.into())) => RESPONSES;
+    unmarked_in_a_coded_type: Unmarked = Unmarked(SECRET.into()) => &[RESPONSES, &[Exit::Events], OPERATORS].concat();
     internal_at_the_top: RowError = internal() => OPERATORS;
     internal_nested: Rows<RowError> = rows(internal()) => OPERATORS;
     internal_in_a_generic_serde_type: Record<RowError> = record(internal()) => OPERATORS;
@@ -407,6 +453,17 @@ struct Invited {
     session: Session,
     #[redact]
     #[serde(skip_serializing)]
+    code: String,
+    /// serde leaves the secret out of the codec's bytes too, so the events can be served.
+    #[message(codec = json)]
+    voucher: Option<Voucher>,
+}
+
+#[message]
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+struct Voucher {
+    #[redact]
+    #[serde(skip_serializing, default)]
     code: String,
 }
 

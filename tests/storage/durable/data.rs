@@ -539,6 +539,57 @@ async fn redacted_fields_are_hidden_and_survive_a_replacement() {
     assert_eq!(wallet.numbers().await.unwrap(), ["5500", "4111", "5500"]);
 }
 
+#[message]
+#[derive(Clone, serde::Serialize, serde::Deserialize)]
+struct Pin(#[redact] String);
+
+#[grain(key = u8, name = "Keyring", durable)]
+#[derive(Default)]
+struct Keyring {
+    #[message(codec = json)]
+    json: Option<Pin>,
+    #[message(codec = cbor)]
+    cbor: Vec<Pin>,
+    #[message(codec = json)]
+    labels: Vec<String>,
+    uses: u32,
+}
+
+#[handlers]
+impl Keyring {
+    #[handler]
+    pub fn add(&mut self, pin: Pin) {
+        self.json = Some(pin.clone());
+        self.cbor.push(pin);
+        self.labels.push("door".into());
+    }
+
+    #[handler]
+    pub fn read(&self) -> (u32, Vec<String>) {
+        let pins = self.json.iter().chain(&self.cbor);
+        (self.uses, pins.map(|pin| pin.0.clone()).collect())
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn codec_is_hidden_only_with_a_redacted_field_and_survives_a_replacement() {
+    let node = builder(MemoryStore::new()).grain::<Keyring>();
+    let node = node.start().await.unwrap();
+    let keyring = node.grain::<Keyring>(0);
+    keyring.add(Pin("1234".into())).await.unwrap();
+
+    let stored = node.stored::<Keyring>().entity(&0).unwrap();
+    let labels = json!({ "utf8": r#"["door"]"# });
+    let hidden = "<redacted>";
+    let with =
+        |uses: u32| json!({ "json": hidden, "cbor": hidden, "labels": labels, "uses": uses });
+    assert_eq!(state(&stored).await, with(0));
+
+    replace(&stored, with(5)).await.unwrap();
+    let pins = vec!["1234".to_owned(); 2];
+    assert_eq!(keyring.read().await.unwrap(), (5, pins));
+}
+
 #[tokio::test(start_paused = true)]
 async fn backlog_metrics_reach_the_end_of_a_large_kind() {
     let node = builder(MemoryStore::new()).grain::<List>();

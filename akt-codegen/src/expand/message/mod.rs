@@ -80,14 +80,7 @@ pub(crate) fn item(item: &TokenStream, model: &Message, valid: bool) -> TokenStr
 fn field_checks(model: &Message, valid: bool) -> TokenStream {
     let akt = &model.akt;
     let conditions = &model.forwarded.conditions;
-    let fields = match &model.shape {
-        Shape::Struct(fields) => with_conditions(&TokenStream::new(), fields),
-        Shape::Enum(variants) => variants
-            .iter()
-            .flat_map(|variant| with_conditions(&variant.conditions, &variant.fields))
-            .collect(),
-        Shape::Unknown => Vec::new(),
-    };
+    let fields = conditional_fields(model);
     if fields.is_empty() {
         return TokenStream::new();
     }
@@ -128,6 +121,18 @@ fn field_checks(model: &Message, valid: bool) -> TokenStream {
             #(#probes)*
             __all
         };
+    }
+}
+
+/// Returns all fields, each with its own `cfg` attributes and those of its variant.
+fn conditional_fields(model: &Message) -> Vec<(TokenStream, &Field)> {
+    match &model.shape {
+        Shape::Struct(fields) => with_conditions(&TokenStream::new(), fields),
+        Shape::Enum(variants) => variants
+            .iter()
+            .flat_map(|variant| with_conditions(&variant.conditions, &variant.fields))
+            .collect(),
+        Shape::Unknown => Vec::new(),
     }
 }
 
@@ -297,16 +302,16 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
     let conditions = &model.forwarded.conditions;
     let head = quote!(#conditions #[automatically_derived]);
     let (declared, used, clause) = generics::split(&parameters::described(model));
+    let secrets = secrets(model, debug_redacts);
     let (described, named) = if valid && model.codec.is_some() {
-        codec::functions(akt, &checks::after_put(model), &model.dropped)
+        let (described, named) = codec::functions(akt, &checks::after_put(model), &model.dropped);
+        (quote!(#described #secrets), named)
     } else if valid {
         let described = described(model);
         let annotations = annotations::annotations(model);
         let dropped = named::dropped_fields(model);
-        let note = (model.has_hidden_field() && !debug_redacts)
-            .then(|| quote!(__schema.note_unredacted_debug();));
         (
-            quote!(#described #annotations #dropped #note),
+            quote!(#described #annotations #dropped #secrets),
             named::functions(model),
         )
     } else {
@@ -343,6 +348,28 @@ pub(crate) fn impls(model: &Message, valid: bool, debug_redacts: bool) -> TokenS
             const NAME: &'static ::core::primitive::str = #wire_name;
         }
     }
+}
+
+/// Generates the statements that record the hidden fields, and the types in which a codec may find others.
+fn secrets(model: &Message, debug_redacts: bool) -> TokenStream {
+    let akt = &model.akt;
+    let mut statements = TokenStream::new();
+    for (conditions, field) in conditional_fields(model) {
+        let is_written = !field.serde.is_never_served;
+        if field.is_hidden() {
+            let name = &field.name;
+            statements.extend(quote!(#conditions __schema.annotate_hidden(#name, #is_written);));
+        }
+        if model.codec.is_some() && is_written {
+            let ty = &field.described_ty;
+            let describe = quote!(#akt::describe_if_wire!(#ty));
+            statements.extend(quote!(#conditions __schema.annotate_coded_part(#describe);));
+        }
+    }
+    if model.has_hidden_field() && !debug_redacts {
+        statements.extend(quote!(__schema.note_unredacted_debug();));
+    }
+    statements
 }
 
 fn described(model: &Message) -> TokenStream {

@@ -47,7 +47,10 @@ impl ReplySink for Acknowledge {
             && let Some(result) = Composite::parse_result(buffer.as_slice())
             && result.variant == Some("Err")
         {
-            reply = RawReply::Err(describe(result.field("0").unwrap_or_default()));
+            reply = RawReply::Err(describe(
+                result.field("0").unwrap_or_default(),
+                buffer.value_type,
+            ));
         }
         let _ = self.0.send(Ok(reply));
     }

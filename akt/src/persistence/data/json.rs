@@ -111,7 +111,7 @@ impl StoredEntity {
     /// # Errors
     /// Fails if the store does, or if this node does not host the kind. A corrupt grain is no error.
     pub async fn state(&self) -> Result<StateView, DataError> {
-        self.view(&Converter::untyped()).await
+        self.view(&self.state_converter().untyped()).await
     }
 
     pub(crate) async fn view(&self, converter: &Converter) -> Result<StateView, DataError> {
@@ -128,7 +128,7 @@ impl StoredEntity {
     /// Also fails if there is no such event, or if it precedes the snapshot and the earlier events do
     /// not rebuild the state, because some were deleted or the state was replaced.
     pub async fn state_at(&self, event: u64) -> Result<StateView, DataError> {
-        self.view_at(event, &Converter::untyped()).await
+        self.view_at(event, &self.state_converter().untyped()).await
     }
 
     pub(crate) async fn view_at(
@@ -177,7 +177,7 @@ impl StoredEntity {
         let entity = self.clone();
         paged(after, move |after| {
             let entity = entity.clone();
-            let converter = Converter::untyped();
+            let converter = entity.event_converter().untyped();
             async move { entity.event_page(after, STORE_PAGE, &converter).await }
         })
     }

@@ -27,7 +27,7 @@ pub(super) fn restore(
         Some(restored)
     };
     // A request does not say in which form the state was shown.
-    let restored = restore_by(&Converter::untyped()).or_else(|| restore_by(typed));
+    let restored = restore_by(&typed.untyped()).or_else(|| restore_by(typed));
     restored.ok_or_else(|| {
         DataError::Invalid(format!(
             "invalid state: a {HIDDEN:?} has no current value at its place, or is in an element of \

@@ -12,7 +12,9 @@ use super::set_arguments::SET_ARGUMENTS;
 use super::value::{Cursor, write_count};
 pub(crate) use super::value::{Field, Record as Composite};
 use super::{DEPTH, METADATA_PREFIX, Tag};
+use crate::wire::redaction::has_secret_bytes;
 use crate::wire::schema_std::RESULT;
+use crate::wire::{SchemaWriter, WireType};
 
 /// The length after which [`describe`] cuts its text off.
 pub(crate) const TEXT_BYTES: usize = 1024;
@@ -163,9 +165,13 @@ pub(crate) fn has_redacted_field(value: &[u8]) -> bool {
 }
 
 /// Formats a value for a log, much as `Debug` would, but without its redacted fields.
-pub(crate) fn describe(value: &[u8]) -> String {
+///
+/// `enclosing` describes a type that contains the value. Without it, any byte string may be a codec's output
+/// with a redacted field, so none is shown.
+pub(crate) fn describe(value: &[u8], enclosing: Option<fn(&mut SchemaWriter)>) -> String {
+    let shows_bytes = enclosing.is_some_and(|ty| !has_secret_bytes(WireType::described_by(ty)));
     let mut text = String::new();
-    if Cursor(value).describe(&mut text, 0).is_none() || text.len() > TEXT_BYTES {
+    if Cursor(value).describe(&mut text, 0, shows_bytes).is_none() || text.len() > TEXT_BYTES {
         text.truncate(text.floor_char_boundary(TEXT_BYTES));
         text.push('…');
     }
@@ -204,7 +210,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Appends the next value to `out`. Returns `None` if it is malformed or the text is too long.
-    fn describe(&mut self, out: &mut String, depth: usize) -> Option<()> {
+    fn describe(&mut self, out: &mut String, depth: usize, shows_bytes: bool) -> Option<()> {
         if depth > DEPTH || out.len() > TEXT_BYTES {
             return None;
         }
@@ -218,6 +224,7 @@ impl<'a> Cursor<'a> {
             Tag::Signed => write!(out, "{}", self.signed()?),
             Tag::Float => write!(out, "{:?}", f64::from_le_bytes(self.array()?)),
             Tag::Text => write!(out, "{:?}", self.text()?),
+            Tag::Bytes if !shows_bytes => self.sized().map(|_| write!(out, "…"))?,
             Tag::Bytes => write!(out, "b\"{}\"", self.sized()?.escape_ascii()),
             Tag::Duration => write!(out, "{:?}", self.duration()?),
             Tag::Moment => write!(out, "UNIX_EPOCH + {:?}", self.duration()?),
@@ -225,23 +232,31 @@ impl<'a> Cursor<'a> {
                 let number = u32::try_from(self.unsigned()?).ok()?;
                 write!(out, "{:?}", char::from_u32(number)?)
             }
-            tag @ (Tag::List | Tag::Map) => return self.describe_items(tag, out, depth + 1),
+            tag @ (Tag::List | Tag::Map) => {
+                return self.describe_items(tag, out, depth + 1, shows_bytes);
+            }
             Tag::Structure | Tag::Variant => {
                 self.0 = start;
-                return describe_fields(&composite(self.value()?)?, out, depth + 1);
+                return describe_fields(&composite(self.value()?)?, out, depth + 1, shows_bytes);
             }
         };
         written.ok()
     }
 
-    fn describe_items(&mut self, tag: Tag, out: &mut String, depth: usize) -> Option<()> {
+    fn describe_items(
+        &mut self,
+        tag: Tag,
+        out: &mut String,
+        depth: usize,
+        shows_bytes: bool,
+    ) -> Option<()> {
         out.push('[');
         for index in 0..self.count()? {
             out.push_str(if index == 0 { "" } else { ", " });
-            self.describe(out, depth)?;
+            self.describe(out, depth, shows_bytes)?;
             if tag == Tag::Map {
                 out.push_str(": ");
-                self.describe(out, depth)?;
+                self.describe(out, depth, shows_bytes)?;
             }
         }
         out.push(']');
@@ -249,7 +264,12 @@ impl<'a> Cursor<'a> {
     }
 }
 
-fn describe_fields(composite: &Composite<'_>, out: &mut String, depth: usize) -> Option<()> {
+fn describe_fields(
+    composite: &Composite<'_>,
+    out: &mut String,
+    depth: usize,
+    shows_bytes: bool,
+) -> Option<()> {
     out.push_str(present(composite.variant.unwrap_or_default()));
     if composite.variant.is_some() && composite.fields.is_empty() {
         return Some(());
@@ -265,7 +285,7 @@ fn describe_fields(composite: &Composite<'_>, out: &mut String, depth: usize) ->
         if field.names.contains(REDACTED) {
             out.push('…');
         } else {
-            Cursor(field.value).describe(out, depth)?;
+            Cursor(field.value).describe(out, depth, shows_bytes)?;
         }
     }
     out.push(')');
@@ -307,16 +327,24 @@ mod tests {
     }
 
     #[test]
+    fn bytes_are_described_only_if_their_type_is_known() {
+        let mut out = AlignedBuffer::new();
+        b"abc".to_vec().encode_named(None, &mut out).unwrap();
+        assert_eq!(describe(out.as_slice(), out.value_type), r#"b"abc""#);
+        assert_eq!(describe(out.as_slice(), None), "…");
+    }
+
+    #[test]
     fn descriptions_are_readable_and_bounded() {
         let map = BTreeMap::from([('a', vec![Some(-1_i8), None])]);
         let value = named(&Err::<(), _>(("two\nlines".to_owned(), map)));
         assert_eq!(
-            describe(&value),
+            describe(&value, None),
             r#"Err(["two\nlines", ['a': [-1, None]]])"#
         );
-        assert!(describe(&named(&vec![1_u32; 9999])).len() < 1100);
+        assert!(describe(&named(&vec![1_u32; 9999]), None).len() < 1100);
         for length in 0..value.len() {
-            assert!(describe(&value[..length]).ends_with('…'));
+            assert!(describe(&value[..length], None).ends_with('…'));
         }
     }
 }

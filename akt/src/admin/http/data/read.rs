@@ -106,12 +106,8 @@ pub(super) struct EntityQuery {
 
 impl EntityQuery {
     /// Programs rely on the untyped form, so it is the default.
-    fn converter(&self, typed: impl FnOnce() -> Converter) -> Converter {
-        if self.typed {
-            typed()
-        } else {
-            Converter::untyped()
-        }
+    fn converter(&self, typed: Converter) -> Converter {
+        if self.typed { typed } else { typed.untyped() }
     }
 
     fn find(&self, state: &Shared) -> ApiResult<StoredEntity> {
@@ -266,7 +262,7 @@ fn first_rows<T>(columns: &[Column], items: &[T], limit: usize, row: fn(&T) -> V
 pub(super) async fn entity(state: Shared, query: Params<EntityQuery>) -> Reply {
     let query = query?.0;
     let entity = query.find(&state)?;
-    let converter = query.converter(|| entity.state_converter());
+    let converter = query.converter(entity.state_converter());
     let view = match query.at {
         Some(event) => entity.view_at(event, &converter).await?,
         None => entity.view(&converter).await?,
@@ -296,7 +292,7 @@ pub(super) async fn events(state: Shared, query: Params<EntityQuery>) -> Reply {
     let query = query?.0;
     let limit = page_rows(query.limit);
     let entity = query.find(&state)?;
-    let converter = query.converter(|| entity.event_converter());
+    let converter = query.converter(entity.event_converter());
     let after = query.cursor.unwrap_or(0);
     let page = entity.event_page(after, limit, &converter).await?;
     let rows = page.items.iter().map(|event| {

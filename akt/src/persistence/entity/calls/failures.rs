@@ -314,7 +314,7 @@ impl ReplySink for ErrorSink {
         let result = Composite::parse(buffer.as_slice());
         let error = result.and_then(|result| result.field("0"));
         let text = match encoded {
-            Ok(()) => describe(error.unwrap_or_default()),
+            Ok(()) => describe(error.unwrap_or_default(), buffer.value_type),
             Err(reason) => format!("an error that cannot be serialized: {reason}"),
         };
         self.fail(text, error);

@@ -1,50 +1,73 @@
 //! Converts the stored values of one type for operators.
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 use super::render::Renderer;
 use super::rendered::Rendered;
 use super::shape::{Shape, Shapes};
 use super::text::Json;
+use crate::wire::redaction::has_secret_bytes;
 use crate::wire::schema::WireType;
 
 /// A type's shape in the operators' form.
 pub(crate) struct Converter {
-    shapes: Shapes,
+    shapes: Arc<Shapes>,
     root: Shape,
+    /// Whether a codec at any depth writes a hidden field.
+    has_secret_bytes: bool,
+    is_typed: bool,
 }
 
 impl Converter {
-    /// Renders by the encoding alone, in which a `Uuid` and JSON are bytes. It parses nothing.
-    pub(crate) fn untyped() -> Self {
-        Self {
-            shapes: Shapes::for_operators(),
-            root: Shape::Opaque,
-        }
-    }
-
     pub(crate) fn of(ty: WireType) -> Self {
         let mut shapes = Shapes::for_operators();
         let root = shapes.add(ty).unwrap_or(Shape::Opaque);
-        Self { shapes, root }
+        Self {
+            shapes: Arc::new(shapes),
+            root,
+            has_secret_bytes: has_secret_bytes(ty),
+            is_typed: true,
+        }
     }
 
     /// Converts a struct that has these fields.
     pub(crate) fn of_struct(version: u32, fields: &[(&str, WireType)]) -> Self {
         let mut shapes = Shapes::for_operators();
         let root = shapes.add_struct(version, fields);
-        Self { shapes, root }
+        Self {
+            shapes: Arc::new(shapes),
+            root,
+            has_secret_bytes: fields.iter().any(|(_, ty)| has_secret_bytes(*ty)),
+            is_typed: true,
+        }
+    }
+
+    /// Returns a converter that renders a `Uuid` and JSON as bytes. The type still decides what is hidden.
+    pub(crate) fn untyped(&self) -> Self {
+        Self {
+            shapes: Arc::clone(&self.shapes),
+            root: self.root.clone(),
+            has_secret_bytes: self.has_secret_bytes,
+            is_typed: false,
+        }
+    }
+
+    fn renderer(&self) -> Renderer<'_> {
+        Renderer::new(&self.shapes).typed(self.is_typed)
     }
 
     /// Renders all fields. Returns `None` if the value is malformed.
     pub(crate) fn render(&self, encoded: &[u8]) -> Option<Value> {
-        let rendered = self.shapes.render(&self.root, encoded);
+        let rendered = self.renderer().all(&self.root, encoded);
         rendered.map(Rendered::into_value)
     }
 
-    /// Like [`render`](Self::render), with [`HIDDEN`](super::HIDDEN) for the redacted fields.
+    /// Like [`render`](Self::render), with [`HIDDEN`](super::HIDDEN) for the redacted fields, and for
+    /// the output of a codec that contains one.
     pub(crate) fn render_redacted(&self, encoded: &[u8]) -> Option<Value> {
-        let renderer = Renderer::new(&self.shapes).redacting();
+        let renderer = self.renderer().redacting(self.has_secret_bytes);
         renderer.all(&self.root, encoded).map(Rendered::into_value)
     }
 

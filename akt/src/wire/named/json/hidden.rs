@@ -6,6 +6,7 @@ use super::Direction;
 use super::serde_use::is_derived;
 use super::shape::{Shape, Shapes};
 use crate::wire::WireType;
+use crate::wire::redaction::hidden_field_in_codec;
 use crate::wire::schema::{Member, Outline};
 
 /// The options with which a field's or variant's value is left out, or is written by the user's own function.
@@ -41,6 +42,17 @@ pub(crate) fn served_redacted_field(ty: WireType) -> Option<String> {
     let mut pending = vec![ty];
     while let Some(ty) = pending.pop() {
         let outline = ty.outline();
+        if outline.is_coded {
+            // Only serde is known to leave a field out.
+            if !outline.secrets.is_serde_codec {
+                if let Some(field) = hidden_field_in_codec(&outline) {
+                    return Some(field);
+                }
+            } else if seen.insert(ty.rust_name) {
+                pending.extend(&outline.secrets.coded_parts);
+            }
+            continue;
+        }
         if outline.members.is_empty() {
             pending.extend(&outline.parts);
             continue;

@@ -24,6 +24,7 @@ const INLINE_DEPTH: usize = 32;
 
 impl Shapes {
     /// Returns `None` if the value is malformed or has no JSON form.
+    #[cfg(feature = "http")]
     pub(crate) fn render(&self, shape: &Shape, encoded: &[u8]) -> Option<Rendered> {
         Renderer::new(self).all(shape, encoded)
     }
@@ -45,6 +46,10 @@ pub(super) struct Renderer<'a> {
     shapes: &'a Shapes,
     depth: usize,
     hides_redacted: bool,
+    /// The innermost field that the type declares has a codec which writes a hidden field.
+    has_secret_bytes: bool,
+    /// Without it, a `Uuid` and JSON are rendered as the bytes that they are encoded as.
+    is_typed: bool,
     is_in_key: bool,
 }
 
@@ -54,12 +59,21 @@ impl<'a> Renderer<'a> {
             shapes,
             depth: 0,
             hides_redacted: false,
+            has_secret_bytes: false,
+            is_typed: true,
             is_in_key: false,
         }
     }
 
-    pub(super) fn redacting(mut self) -> Self {
+    /// `has_secret_bytes` applies to the whole value.
+    pub(super) fn redacting(mut self, has_secret_bytes: bool) -> Self {
         self.hides_redacted = true;
+        self.has_secret_bytes = has_secret_bytes;
+        self
+    }
+
+    pub(super) fn typed(mut self, is_typed: bool) -> Self {
+        self.is_typed = is_typed;
         self
     }
 
@@ -89,16 +103,33 @@ impl<'a> Renderer<'a> {
                     None => self.record(shape, Record::parse(encoded)?),
                 }
             }
+            (Tag::Bytes, _) if self.hides_bytes(shape) => {
+                input.sized().map(|_| Value::from(HIDDEN).into())
+            }
+            (Tag::Bytes, _) if !self.is_typed => self.bytes(OPAQUE, input.sized()?),
             (Tag::Bytes, _) => self.bytes(shape, input.sized()?),
             _ => scalar(self.shapes.form, shape, tag, input).map(Rendered::Value),
         }
+    }
+
+    fn hides_bytes(self, shape: &Shape) -> bool {
+        // A `Vec<u8>` has the shape of a list. The shape of an old value may not fit it.
+        let is_plain = match shape {
+            Shape::List(item, _) => matches!(**item, Shape::Integer(_)),
+            shape => matches!(shape, Shape::Uuid),
+        };
+        self.hides_redacted && self.has_secret_bytes && !is_plain
     }
 
     fn some(self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Rendered> {
         let inner = self.next(shape, input)?;
         let is_marked = match self.shapes.form {
             Form::Http => self.shapes.is_nullable(shape),
-            Form::Operator if matches!(self.shapes.resolve(shape), Shape::Json) => true,
+            Form::Operator
+                if self.is_typed && matches!(self.shapes.resolve(shape), Shape::Json) =>
+            {
+                true
+            }
             Form::Operator => {
                 matches!(&inner, Rendered::Value(inner) if inner.is_null() || has_only(inner, SOME))
             }
@@ -140,9 +171,15 @@ impl<'a> Renderer<'a> {
         let is_scalar = |[key, _]: &[Rendered; 2]| {
             matches!(key, Rendered::Value(Value::String(_) | Value::Number(_)))
         };
+        let is_hidden = |[key, _]: &[Rendered; 2]| {
+            self.hides_redacted && matches!(key, Rendered::Value(key) if key == HIDDEN)
+        };
         let is_object = match self.shapes.form {
             Form::Http => self.shapes.is_object_key(key),
-            Form::Operator => entries.iter().all(is_scalar),
+            // Hidden keys would replace each other.
+            Form::Operator => entries
+                .iter()
+                .all(|entry| is_scalar(entry) && !is_hidden(entry)),
         };
         if !is_object {
             let pairs = entries.into_iter().map(Vec::from).map(Rendered::array);
@@ -189,7 +226,11 @@ impl<'a> Renderer<'a> {
             }
             let name = present(field.names);
             let own = declared.and_then(|all| all.iter().find(|own| own.name == name));
-            self.all(own.map_or(OPAQUE, |own| &own.shape), field.value)
+            let inside = Self {
+                has_secret_bytes: own.map_or(self.has_secret_bytes, |own| own.has_secret_bytes),
+                ..self
+            };
+            inside.all(own.map_or(OPAQUE, |own| &own.shape), field.value)
         });
         let mut values: Vec<_> = values.collect::<Option<_>>()?;
         let names = || fields.iter().map(|field| present(field.names));

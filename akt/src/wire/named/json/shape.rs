@@ -6,6 +6,7 @@ use super::serde_use::MessageSerde;
 use super::{Direction, Form};
 use crate::wire::SerdeCode;
 use crate::wire::named::names::{OR, present};
+use crate::wire::redaction::has_secret_bytes;
 use crate::wire::schema::{Member, Outline, WireType};
 use crate::wire::schema_std::{RESULT, RESULTS};
 
@@ -158,6 +159,8 @@ pub(crate) struct Field {
     pub(crate) docs: &'static str,
     pub(crate) shape: Shape,
     pub(crate) has_default: bool,
+    /// Whether a codec inside it writes a hidden field. It is set only for operators.
+    pub(crate) has_secret_bytes: bool,
     /// For a handler's argument, whether its type can read a value in the named encoding.
     pub(crate) accepts: fn(&[u8]) -> bool,
 }
@@ -170,6 +173,7 @@ impl Field {
             docs: "",
             shape,
             has_default: false,
+            has_secret_bytes: false,
             accepts: |_| true,
         }
     }
@@ -241,9 +245,10 @@ impl Shapes {
 
     /// Adds a struct that is no wire type itself, such as the stored fields of a grain.
     pub(super) fn add_struct(&mut self, version: u32, fields: &[(&str, WireType)]) -> Shape {
-        let fields = fields
-            .iter()
-            .map(|(name, ty)| Field::new(name, self.add(*ty).unwrap_or(Shape::Opaque)));
+        let fields = fields.iter().map(|(name, ty)| {
+            let field = self.add_field(name, *ty);
+            field.unwrap_or_else(|_| Field::new(name, Shape::Opaque))
+        });
         let body = Body::Struct(Fields(fields.collect()));
         self.messages.push(Message {
             name: String::new(),
@@ -253,6 +258,13 @@ impl Shapes {
             serde: None,
         });
         Shape::Message(self.messages.len() - 1)
+    }
+
+    fn add_field(&mut self, names: &str, ty: WireType) -> Result<Field, &'static str> {
+        Ok(Field {
+            has_secret_bytes: self.form == Form::Operator && has_secret_bytes(ty),
+            ..Field::new(names, self.add(ty)?)
+        })
     }
 
     fn add_message(&mut self, ty: WireType, outline: &Outline) -> Result<usize, &'static str> {
@@ -307,7 +319,7 @@ impl Shapes {
                     fields.0.push(Field {
                         docs: own.map_or("", |own| own.docs),
                         has_default: own.is_some_and(|own| own.has_default),
-                        ..Field::new(names_of(outline, variant, name), self.add(*ty)?)
+                        ..self.add_field(names_of(outline, variant, name), *ty)?
                     });
                 }
             }
@@ -326,7 +338,7 @@ impl Shapes {
                 names: Names((*name).to_owned()),
                 docs: "",
                 status: None,
-                fields: Fields(vec![Field::new("0", self.add(*ty)?)]),
+                fields: Fields(vec![self.add_field("0", *ty)?]),
             })
         });
         variants.collect::<Result<_, _>>().map(Body::Enum)
