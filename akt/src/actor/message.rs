@@ -108,10 +108,13 @@ pub enum StopReason {
     Failed,
     /// It was passivated because it was idle or reached its message limit.
     Passivated,
-    /// The reason is unknown because the actor had already terminated or is not local.
+    /// The reason is unknown because the actor had already terminated, or the grain had no activation.
     AlreadyStopped,
     /// The actor's node is unreachable or has restarted. In a partition, the actor may still be running.
     NodeLost,
+    /// The target cannot be watched, and may still be running. The watcher lacks the permission, no member
+    /// hosts the grain's kind, or no single actor stands for the target, as with a stateless worker.
+    WatchRefused,
 }
 
 impl StopReason {
@@ -124,6 +127,7 @@ impl StopReason {
             Self::Failed => 3,
             Self::Passivated => 4,
             Self::NodeLost => 5,
+            Self::WatchRefused => 6,
         }
     }
 
@@ -134,6 +138,7 @@ impl StopReason {
             3 => Self::Failed,
             4 => Self::Passivated,
             5 => Self::NodeLost,
+            6 => Self::WatchRefused,
             _ => Self::AlreadyStopped,
         }
     }
@@ -148,6 +153,7 @@ impl fmt::Display for StopReason {
             Self::Passivated => "passivated",
             Self::AlreadyStopped => "already stopped",
             Self::NodeLost => "node lost",
+            Self::WatchRefused => "watch refused",
         })
     }
 }

@@ -85,7 +85,8 @@ impl Tallies {
                     StopReason::Stopped
                     | StopReason::Killed
                     | StopReason::AlreadyStopped
-                    | StopReason::NodeLost => {}
+                    | StopReason::NodeLost
+                    | StopReason::WatchRefused => {}
                 }
                 // Written last and read first, so an actor counted as terminated also has its
                 // messages counted.

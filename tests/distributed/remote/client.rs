@@ -285,6 +285,60 @@ async fn client_gives_a_cluster_wide_relocatable_name() -> TestResult {
     Ok(())
 }
 
+#[grain(key = u64, name = "client.Worker")]
+#[derive(Default)]
+struct Worker;
+
+#[handlers]
+impl Worker {
+    #[handler]
+    pub fn work(&self) {}
+}
+
+#[grain(key = u64, name = "client.Unhosted")]
+#[derive(Default)]
+struct Unhosted;
+
+#[handlers]
+impl Unhosted {
+    #[handler]
+    pub fn work(&self) {}
+}
+
+#[tokio::test]
+async fn watch_reports_a_stop_only_if_the_grain_is_known_to_have_stopped() -> TestResult {
+    use StopReason::{AlreadyStopped, NodeLost, Stopped, WatchRefused};
+
+    let workers = GrainKind::<Worker>::default().stateless(2);
+    let node = guarded_member(None).grain_kind(workers).start().await?;
+    node.grain::<Counter>(1).add().await?;
+    node.grain::<Worker>(1).work().await?;
+    let web = connect("web", addr(&node)).await;
+    let auditor = connect("auditor", addr(&node)).await;
+
+    for (case, end) in [
+        ("policy", auditor.grain::<Counter>(1).stopped().await),
+        ("stateless", web.grain::<Worker>(1).stopped().await),
+        ("local stateless", node.grain::<Worker>(1).stopped().await),
+        ("unhosted", web.grain::<Unhosted>(1).stopped().await),
+    ] {
+        assert_eq!(end.reason, WatchRefused, "{case}");
+    }
+    let refused = auditor.grain::<Counter>(1);
+    auditor.shutdown().await;
+    assert_eq!(refused.stopped().await.reason, NodeLost);
+
+    let inactive = web.grain::<Counter>(2);
+    assert_eq!(inactive.stopped().await.reason, AlreadyStopped);
+    let permitted = web.grain::<Counter>(1);
+    let stopped = permitted.stopped();
+    // The call follows the watch, so the watch has found the activation.
+    assert_eq!(permitted.add().await?, 2);
+    node.grain::<Counter>(1).stop();
+    assert_eq!(stopped.await.reason, Stopped);
+    Ok(())
+}
+
 #[tokio::test]
 async fn spawns_and_listings_need_permission() -> TestResult {
     let node = guarded_member(None).start().await?;

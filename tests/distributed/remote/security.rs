@@ -52,6 +52,18 @@ async fn client_certificate_can_only_call() -> TestResult {
 }
 
 #[tokio::test]
+async fn watch_without_permission_is_refused_and_the_actor_is_not_stopped() -> TestResult {
+    let there = start(builder("p")?.authorize(|_| Permissions::SPAWN)).await?;
+    there.remote.register(accounts());
+    let here = start(client("spawner")).await?;
+    let account = here.remote.spawn::<Account>(there.addr(), 1).await?;
+    let reason = account.stopped().await.reason;
+    assert_eq!(reason, akt::actor::StopReason::WatchRefused);
+    assert!(!account.is_stopped());
+    Ok(())
+}
+
+#[tokio::test]
 async fn policy_decides_by_name() -> TestResult {
     let there = start(builder("p")?.authorize(|peer| {
         if peer.names() == ["admin"] {

@@ -419,10 +419,12 @@ impl<P: Protocol> ActorRef<P> {
 
     async fn terminated(&self, watch: Option<BoxFuture<'static, Terminated>>) -> Terminated {
         let Some(AnyRef(cell)) = self.local() else {
-            return match watch {
-                Some(terminated) => terminated.await,
-                None => Terminated::new(self.path(), self.uid(), StopReason::AlreadyStopped, None),
+            let reason = match watch {
+                Some(terminated) => return terminated.await,
+                None if self.is_stopped() => StopReason::AlreadyStopped,
+                None => StopReason::WatchRefused,
             };
+            return Terminated::new(self.path(), self.uid(), reason, None);
         };
         let (reply, mut receiver): (Reply<Terminated>, Receiver<_, _>) = Reply::pair();
         cell.watch(Watcher::Future(reply));
@@ -633,6 +635,10 @@ impl<P: Protocol> ActorRef<P> {
                 }
                 set_down(false);
                 reason = actor.stopped().await.reason;
+            }
+            // A target that cannot be watched may still take messages.
+            if reason == StopReason::WatchRefused {
+                return std::future::pending().await;
             }
             reason
         }))

@@ -79,7 +79,11 @@ async fn watch<P: Protocol + Send>(actor: ActorRef<P>, is_reachable: bool) -> Op
     if !actor.is_local() && !actor.is_remote_actor() {
         return pending().await;
     }
-    (actor.stopped().await.reason == StopReason::NodeLost).then_some(false)
+    match actor.stopped().await.reason {
+        StopReason::NodeLost => Some(false),
+        StopReason::WatchRefused => pending().await,
+        _ => None,
+    }
 }
 
 struct Worker<M, P: Accepts<Delivery<M>>> {

@@ -78,11 +78,13 @@ fn reason(node: NodeId, reply: ControlAnswer) -> Option<StopReason> {
         Ok((_, frame)) if frame.header.kind == Kind::Reply => {
             frame.body().first().copied().map(StopReason::from_code)
         }
-        Ok((_, frame)) => matches!(
-            fault_of(&frame),
-            AskFault::Stopped | AskFault::NotSent(SendFault::NoSuchActor)
-        )
-        .then_some(StopReason::AlreadyStopped),
+        Ok((_, frame)) => match fault_of(&frame) {
+            AskFault::Stopped | AskFault::NotSent(SendFault::NoSuchActor) => {
+                Some(StopReason::AlreadyStopped)
+            }
+            AskFault::NotSent(SendFault::Unauthorized) => Some(StopReason::WatchRefused),
+            _ => None,
+        },
         Err(AskFailure::Unreachable { sent: false, .. }) => Some(StopReason::NodeLost),
         Err(AskFailure::Unreachable { sent: true, .. } | AskFailure::Timeout) => None,
     }

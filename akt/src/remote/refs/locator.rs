@@ -172,17 +172,18 @@ impl Locator {
 
     async fn end_of_activation(&self, mut located: Located) -> StopReason {
         let mut delays = RETRY.delays();
+        let mut has_warned = false;
         loop {
             match located {
                 Ok(actor) => return self.end_of(&actor).await,
                 Err(OperationError::NotActive) => return StopReason::AlreadyStopped,
-                Err(_) if self.system.is_shutting_down() => return StopReason::AlreadyStopped,
-                Err(error) if error.is_transient() => time::sleep(delays.advance()).await,
                 Err(error) => {
-                    self.warn("watch", &error);
-                    return StopReason::AlreadyStopped;
+                    if let Some(reason) = self.end_of_watch(&error, &mut has_warned) {
+                        return reason;
+                    }
                 }
             }
+            time::sleep(delays.advance()).await;
             located = self.locate().await;
         }
     }
@@ -198,23 +199,54 @@ impl Locator {
                 Ok(actor) if last.as_ref().is_none_or(|last| actor.continues(last)) => {
                     let began = time::now();
                     reason = self.end_of(&actor).await;
+                    if reason == StopReason::WatchRefused {
+                        return reason;
+                    }
                     last = Some(actor);
                     if began.elapsed() > POLL_INTERVAL {
                         delays = RETRY.delays();
                     }
                 }
                 Ok(_) | Err(OperationError::NoSuchActor) => return reason,
-                Err(_) if self.system.is_shutting_down() => return reason,
-                // The actor may be alive, so the watch continues.
-                Err(error) if !error.is_transient() && !has_warned => {
-                    has_warned = true;
-                    self.warn("watch", &error);
+                Err(_) if last.is_some() && self.system.is_shutting_down() => return reason,
+                Err(error) => {
+                    if let Some(reason) = self.end_of_watch(&error, &mut has_warned) {
+                        return reason;
+                    }
                 }
-                Err(_) => {}
             }
             time::sleep(delays.advance()).await;
             located = self.locate().await;
         }
+    }
+
+    /// Returns why a watch ends after it has failed to find the actor, or `None` if it must try again.
+    ///
+    /// Such an error does not show that the actor has stopped. A node that is starting or stopping can
+    /// return one that is not transient, so only a definite refusal ends the watch.
+    fn end_of_watch(&self, error: &OperationError, has_warned: &mut bool) -> Option<StopReason> {
+        if self.system.is_shutting_down() {
+            // Without remoting, the actor can only have run in this system.
+            return Some(match self.system.extension::<CoreExtension>() {
+                Some(_) => StopReason::NodeLost,
+                None => StopReason::AlreadyStopped,
+            });
+        }
+        if !error.is_transient() && !*has_warned {
+            *has_warned = true;
+            self.warn("watch", error);
+        }
+
+        let is_refused = match error {
+            OperationError::Unauthorized
+            | OperationError::Arguments(_)
+            | OperationError::Failed(AskFault::NotSent(SendFault::GrainKey(_))) => true,
+            OperationError::Failed(AskFault::NotSent(SendFault::NoSuchGrainKind)) => {
+                self.protocol.is_none()
+            }
+            _ => false,
+        };
+        is_refused.then_some(StopReason::WatchRefused)
     }
 
     fn warn(&self, operation: &str, error: &OperationError) {

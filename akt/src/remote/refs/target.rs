@@ -98,8 +98,8 @@ impl<P: WireProtocol> RefTarget<P> for RemoteActor<P> {
         let has_ended = Arc::clone(&self.has_ended);
         Some(Box::pin(async move {
             let reason = ended.await;
-            // The node may only be unreachable, and then the reference works again later.
-            if reason != StopReason::NodeLost {
+            // The node may only be unreachable, and a refusal says nothing about the actor.
+            if !matches!(reason, StopReason::NodeLost | StopReason::WatchRefused) {
                 has_ended.store(true, Ordering::Relaxed);
             }
             Terminated::new(path, uid, reason, None)
