@@ -299,8 +299,12 @@ impl<A: Actor> TimerSetup<'_, A> {
     /// Delivers a message built by `call` whenever `cron` matches.
     ///
     /// The timer follows the system clock as [`Scheduler::cron`] does, and
-    /// [`starting_after`](Self::starting_after) skips the ticks before its delay. If its last time has passed,
-    /// this logs a warning, and only cancels the timer with the same key.
+    /// [`starting_after`](Self::starting_after) skips the ticks before its delay.
+    ///
+    /// A timer ends after its last matching time, and is not stored, so it does not make up for the times before it
+    /// was set. If no time is left, it has therefore ended already: this logs a warning and cancels the timer with the
+    /// same key, and [`has_timer`](crate::actor::Ctx::has_timer) returns `false`. The actor does not fail, so it can
+    /// still start after its last date.
     ///
     /// ```
     /// use akt::cron::Cron;
@@ -337,7 +341,7 @@ impl<A: Actor> TimerSetup<'_, A> {
         tracing::warn!(
             actor.path = ?self.ctx.path(),
             expression = cron.expression,
-            "a cron timer would never fire; choose a date that has not passed"
+            "a cron timer is not set, because its last time has passed"
         );
         self.ctx.cancel_timer(&self.key);
     }

@@ -306,7 +306,24 @@ fn cron_timer_ticks_until_one_that_never_fires_replaces_it() {
             .run(|ctx, _| set("0 0 0 1 1 * 1999", ctx))
             .await
             .unwrap();
-        assert!(warnings.take().contains("would never fire"));
+        assert!(warnings.take().contains("its last time has passed"));
+        assert_eq!(world.in_three_seconds("tick").await, 0);
+    });
+}
+
+#[test]
+fn actor_starts_and_restarts_after_the_last_date_of_its_cron_timer() {
+    fn set(ctx: &mut Ctx<Office>, _: &MailerRef) {
+        let cron = Cron::parse("0 0 0 1 1 * 1999", "UTC").unwrap();
+        ctx.timer("cron").cron(&cron, |me| me.tick());
+    }
+
+    in_world(async |world| {
+        let office = world.office(None, set).await;
+        crash(&office).await;
+        let is_not_set: Script = |ctx, _| assert!(!ctx.has_timer("cron"));
+        office.run(is_not_set).await.unwrap();
+        assert_eq!(world.log.count("start"), 2);
         assert_eq!(world.in_three_seconds("tick").await, 0);
     });
 }
