@@ -4,7 +4,7 @@ use akt::persistence::StoreSource;
 use akt::persistence::store::StoreFuture;
 use akt_tests::support::Warnings;
 use akt_tests::wrapper::{Hooks, Wrapper};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 use crate::projection::fixtures::*;
 
@@ -19,8 +19,14 @@ async fn event_at_a_lost_position_is_handled() {
 
 #[tokio::test(start_paused = true)]
 async fn event_at_a_lost_position_is_handled_without_timelines() {
-    check_lost_position(|store| Wrapper::new(Arc::new(store), NoTimeline).into()).await;
+    check_lost_position(without_timelines).await;
 }
+
+fn without_timelines(store: MemoryStore) -> StoreSource {
+    Wrapper::new(Arc::new(store), NoTimeline).into()
+}
+
+const SOURCES: [fn(MemoryStore) -> StoreSource; 2] = [Into::into, without_timelines];
 
 struct NoTimeline;
 
@@ -94,7 +100,7 @@ impl Failover {
     }
 }
 
-async fn check_label(store: MemoryStore, projection: Projection<String, Change>) {
+async fn check_label(store: StoreSource, projection: Projection<String, Change>) {
     let warnings = Warnings::capture();
     let (node, projection) = start(store, projection).await;
     pass(secs(30)).await;
@@ -107,19 +113,106 @@ async fn check_label(store: MemoryStore, projection: Projection<String, Change>)
 
 #[tokio::test(start_paused = true)]
 async fn lost_effect_of_a_handler_is_repeated() {
-    let failover = Failover::default();
-    let store = failover.store.clone();
-    let projection = Projection::new("p", accounts(), move |_, system| {
-        failover.clone().set_label(system)
-    });
-    check_label(store, projection).await;
+    for source in SOURCES {
+        let failover = Failover::default();
+        let store = source(failover.store.clone());
+        let projection = Projection::new("p", accounts(), move |_, system| {
+            failover.clone().set_label(system)
+        });
+        check_label(store, projection).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]
 async fn lost_effect_of_the_setup_is_repeated() {
-    let failover = Failover::default();
-    let store = failover.store.clone();
-    let projection = Seen::default().projection();
-    let projection = projection.setup(move |system| failover.clone().set_label(system));
-    check_label(store, projection).await;
+    for source in SOURCES {
+        let failover = Failover::default();
+        let store = source(failover.store.clone());
+        let projection = Seen::default().projection();
+        let projection = projection.setup(move |system| failover.clone().set_label(system));
+        check_label(store, projection).await;
+    }
+}
+
+/// The only write between the backup and the restore.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum LostWrite {
+    /// The slow handler's own, to a grain on this node.
+    Grain,
+    /// The offset of another slice.
+    Offset,
+    /// The record, for a failure in another slice.
+    Record,
+}
+
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Phase {
+    Started,
+    BackedUp,
+    Finishing,
+}
+
+/// Returns how often a handler completes that is running from before a backup until `delay` after its restore.
+async fn slow_handler_runs(write: LostWrite, restores: bool, delay: Duration) -> usize {
+    let seen = Seen::default();
+    let (phase, receiver) = watch::channel(Phase::Started);
+    let handled = seen.clone();
+    let projection = Projection::new("p", accounts(), move |event, system| {
+        let handled = handled.clone();
+        let mut phase = receiver.clone();
+        async move {
+            phase.wait_for(|now| *now >= Phase::BackedUp).await?;
+            if event.key == "slow" {
+                if write == LostWrite::Grain {
+                    system.grain::<Label>(1).set(Some("set".into())).await?;
+                }
+                phase.wait_for(|now| *now == Phase::Finishing).await?;
+            } else if write == LostWrite::Record && *phase.borrow() != Phase::Finishing {
+                return Err("bad luck".into());
+            }
+            handled.add(&event);
+            Ok(())
+        }
+    });
+    let store = MemoryStore::new();
+    let (node, projection) = start(without_timelines(store.clone()), projection).await;
+    deposit(&node, "slow", [1]).await;
+    if write != LostWrite::Grain {
+        let mut keys = ["a", "b", "c"].into_iter();
+        let other = keys.find(|key| entity(key).slice() != entity("slow").slice());
+        deposit(&node, other.unwrap(), [1]).await;
+    }
+    pass(secs(2)).await;
+
+    let backup = store.backup();
+    phase.send_replace(Phase::BackedUp);
+    pass(Duration::from_millis(1100)).await;
+    if restores {
+        store.restore(&backup);
+    }
+    pass(delay).await;
+    phase.send_replace(Phase::Finishing);
+    pass(secs(15)).await;
+    caught_up(&projection).await;
+    node.shutdown().await;
+    seen.of("slow").len()
+}
+
+#[tokio::test(start_paused = true)]
+async fn handler_that_spans_a_restore_is_repeated_without_timelines() {
+    for write in [LostWrite::Grain, LostWrite::Offset, LostWrite::Record] {
+        // The restore is first noticed by the commit, or by a periodic check.
+        for delay in [Duration::ZERO, secs(2)] {
+            let runs = slow_handler_runs(write, true, delay).await;
+            assert!(runs > 1, "{write:?}, after {delay:?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn handler_that_spans_only_a_backup_is_not_repeated() {
+    for write in [LostWrite::Grain, LostWrite::Offset, LostWrite::Record] {
+        let runs = slow_handler_runs(write, false, Duration::ZERO).await;
+        assert_eq!(runs, 1, "{write:?}");
+    }
 }

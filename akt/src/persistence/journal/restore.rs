@@ -210,10 +210,10 @@ impl Journal {
     }
 
     /// Returns `true` if a poll shows that the store has this version of the row, or a later one.
-    async fn poll_finds(&self, row: &Confirmed) -> bool {
+    async fn poll_finds(&self, row: &Confirmed, slack: Duration) -> bool {
         let read = PollRead::Version(row.entity.clone());
         matches!(
-            self.poll(self.poll_slack(), read).await,
+            self.poll(slack, read).await,
             PollResult::Version { epoch, sequence }
                 if epoch >= self.unencrypted_epoch(row.epoch) && sequence >= row.sequence
         )
@@ -221,12 +221,27 @@ impl Journal {
 
     /// Reports a restore if the store has lost one of the samples. It may first wait for the next poll.
     pub(crate) async fn check_for_restore(&self, system: &ActorSystem) -> Result<(), StoreError> {
+        self.check_samples(system, self.poll_slack()).await
+    }
+
+    /// Like [`check_for_restore`](Self::check_for_restore), but does not wait for a poll.
+    #[cfg(feature = "cluster")]
+    pub(crate) async fn check_for_restore_now(
+        &self,
+        system: &ActorSystem,
+    ) -> Result<(), StoreError> {
+        self.check_samples(system, Duration::ZERO).await
+    }
+
+    async fn check_samples(&self, system: &ActorSystem, slack: Duration) -> Result<(), StoreError> {
         let detector = &self.restore_detector;
         let restores = detector.restores();
         let samples = detector.samples.lock().rows.clone();
         let mut verified = None;
         let mut result = Ok(());
-        let polls = samples.iter().map(|sample| self.poll_finds(&sample.row));
+        let polls = samples
+            .iter()
+            .map(|sample| self.poll_finds(&sample.row, slack));
         let found = join_all(polls).await;
         for (sample, is_found) in samples.iter().zip(found) {
             if is_found {

@@ -93,7 +93,7 @@ impl Runner {
     ) -> Result<Option<Rejection>, BoxError> {
         loop {
             let Prepared {
-                ranges,
+                mut ranges,
                 statements,
                 sources,
             } = prepare(batch, cuts);
@@ -101,6 +101,7 @@ impl Runner {
                 return Ok(None);
             }
             self.check_before_commit(batch, cuts).await?;
+            self.require_last_commit(&mut ranges);
             // The store runs the statements only if each offset is still at the start of its range. So
             // if two nodes both believe that they own a slice, only one commits each event.
             let change = ProjectionChange::Advance(ranges);
@@ -156,6 +157,7 @@ impl Runner {
         handled.events.drain(..events);
         handled.range.after = range.to;
         set_position(&mut self.record.offsets, range.slice, range.to);
+        self.losses.last_advanced = Some(range.slice);
         self.progress.lock().stats.events += events as u64;
         if self
             .retries

@@ -32,6 +32,7 @@ const STOP_PATIENCE: Duration = PROJECTION_STOP_TIMEOUT.saturating_sub(Duration:
 struct Origin {
     generation: Generation,
     timeline: Option<u64>,
+    losses: u32,
 }
 
 struct Page {
@@ -93,6 +94,7 @@ impl Runner {
         Origin {
             generation: self.record.control.generation(),
             timeline: self.timeline,
+            losses: self.losses.before_step,
         }
     }
 

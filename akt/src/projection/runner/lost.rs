@@ -4,8 +4,12 @@
 //! So a batch is checked before its commit.
 //!
 //! The store can also keep an event, but lose what its handler wrote through a grain on any node. So the
-//! commit requires the timeline on which the handlers began. On a store without timelines, the events
-//! are checked again after the commit instead.
+//! commit requires the timeline on which the handlers began.
+//!
+//! On a store without timelines, the commit requires the runner's previous write instead: the record's
+//! version, and an offset that its last commit has moved. A backup from before that write fails the
+//! condition. A later backup differs only in rows that others have written, so the events and this
+//! node's latest writes to entities are checked after the commit.
 //!
 //! What a handler has done with a lost event cannot be undone, so it is reported. A failover first shows
 //! as a broken connection, so the events of any failed commit are checked once the store responds again.
@@ -14,13 +18,37 @@ use super::Runner;
 use super::batch::{Handled, HandledEvent};
 use super::commit::Cut;
 use crate::actor::StoreError;
+use crate::persistence::journal::Journal;
 use crate::persistence::store::{
     Event, ProjectionChange, SaveOutcome, SliceRange, Statement, bounded, positions, unavailable,
 };
 use crate::projection::BoxError;
 use crate::projection::build::{Build, Generation};
 use crate::projection::page::position;
+use crate::projection::record::Record;
 use crate::projection::rewind::{Mark, events_at};
+
+/// What a runner knows in place of a timeline, if its store has none.
+#[derive(Default)]
+pub(super) struct Losses {
+    /// A slice whose offset this runner's last commit has moved.
+    pub(super) last_advanced: Option<u16>,
+    /// How often a reload has found the record behind the runner's copy.
+    setbacks: u32,
+    /// The number of known losses before this step ran a handler or the setup hook.
+    pub(super) before_step: u32,
+}
+
+impl Losses {
+    /// Within one build, only a store that has gone back lowers the version or an offset.
+    pub(super) fn note_reload(&mut self, known: &Record, loaded: &Record) {
+        let mut offsets = loaded.offsets.iter().zip(&known.offsets);
+        let is_behind = loaded.version < known.version || offsets.any(|(new, old)| new < old);
+        if is_behind && loaded.control.generation() == known.control.generation() {
+            self.setbacks = self.setbacks.wrapping_add(1);
+        }
+    }
+}
 
 fn events_before(batch: &[Handled], cut: Cut) -> &[HandledEvent] {
     let page = batch.get(cut.page);
@@ -35,6 +63,12 @@ fn last_events<'a>(batch: &'a [Handled], cuts: &[Cut]) -> Vec<&'a Event> {
         .collect()
 }
 
+/// Returns `true` if the events before `cuts` can be handled again, which would repeat any SQL.
+fn is_repeatable(batch: &[Handled], cuts: &[Cut]) -> bool {
+    let mut events = cuts.iter().flat_map(|cut| events_before(batch, *cut));
+    events.all(|event| event.statements.is_empty())
+}
+
 fn went_back() -> BoxError {
     unavailable("the store went back in time while a batch was handled").into()
 }
@@ -43,7 +77,45 @@ impl Runner {
     pub(super) async fn read_timeline(&mut self) -> Result<(), StoreError> {
         let timeline = bounded(self.store.projections().timeline()).await;
         self.timeline = timeline.map_err(StoreError::unwritten)?;
+        self.losses.before_step = self.known_losses();
         Ok(())
+    }
+
+    /// Counts the signs that a store without timelines has gone back.
+    fn known_losses(&self) -> u32 {
+        if self.timeline.is_some() {
+            return 0;
+        }
+        let restores = Journal::of(self.cluster.system()).restores();
+        restores.wrapping_add(self.losses.setbacks)
+    }
+
+    /// Returns `true` if a store without timelines turns out to have lost writes since this step began.
+    async fn has_lost_writes(&self) -> Result<bool, StoreError> {
+        if self.timeline.is_some() {
+            return Ok(false);
+        }
+        let system = self.cluster.system();
+        let journal = Journal::of(system);
+        Box::pin(journal.check_for_restore_now(system)).await?;
+        Ok(self.known_losses() != self.losses.before_step)
+    }
+
+    /// Adds an empty range that makes the commit of `ranges` conflict if the store has lost the previous one.
+    pub(super) fn require_last_commit(&self, ranges: &mut Vec<SliceRange>) {
+        // If this node has given the slice away since, the record's version is the later write.
+        if self.timeline.is_none()
+            && let Some(slice) = self.losses.last_advanced
+            && self.may_handle(slice)
+            && ranges.iter().all(|range| range.slice != slice)
+        {
+            let offset = position(&self.record.offsets, slice);
+            ranges.push(SliceRange {
+                slice,
+                after: offset,
+                to: offset,
+            });
+        }
     }
 
     /// Returns `true` once after the timeline has changed, since no handler may run until the record is reloaded.
@@ -138,26 +210,43 @@ impl Runner {
         }
     }
 
-    pub(super) async fn check_before_commit(
-        &self,
-        batch: &[Handled],
-        cuts: &[Cut],
-    ) -> Result<(), BoxError> {
-        if self.has_lost(&last_events(batch, cuts)).await? {
+    /// Fails if the store has lost writes while the setup hook ran.
+    pub(super) async fn check_after_setup(&self) -> Result<(), BoxError> {
+        if self.has_lost_writes().await? {
             return Err(went_back());
         }
         Ok(())
     }
 
-    /// Moves each committed offset back to just before the first lost event, and then fails.
-    pub(super) async fn check_after_commit(
+    pub(super) async fn check_before_commit(
         &self,
         batch: &[Handled],
         cuts: &[Cut],
     ) -> Result<(), BoxError> {
-        if self.timeline.is_some() || !self.has_lost(&last_events(batch, cuts)).await? {
+        if self.known_losses() != self.losses.before_step
+            || self.has_lost(&last_events(batch, cuts)).await?
+        {
+            return Err(went_back());
+        }
+        Ok(())
+    }
+
+    /// If the store has gone back, moves each committed offset to just before the first event that must
+    /// be handled again, and then fails.
+    pub(super) async fn check_after_commit(
+        &mut self,
+        batch: &[Handled],
+        cuts: &[Cut],
+    ) -> Result<(), BoxError> {
+        if self.timeline.is_some() {
             return Ok(());
         }
+        let repeats_all = is_repeatable(batch, cuts) && self.has_lost_writes().await?;
+        if !repeats_all && !self.has_lost(&last_events(batch, cuts)).await? {
+            return Ok(());
+        }
+
+        let mut ranges = Vec::new();
         for cut in cuts {
             let Some(page) = batch.get(cut.page) else {
                 continue;
@@ -168,17 +257,32 @@ impl Runner {
                 ..committed
             };
             for event in events_before(batch, *cut).iter().rev() {
-                if !self.has_lost(&[&event.stored]).await? {
+                if !repeats_all && !self.has_lost(&[&event.stored]).await? {
                     break;
                 }
                 back.to = event.stored.position - 1;
             }
             if back.to < back.after {
-                // This conflicts if the commit was lost too, which leaves nothing to undo.
-                let change = ProjectionChange::Advance(vec![back]);
-                self.record.save(&*self.store, change, Vec::new()).await?;
+                ranges.push(back);
             }
         }
+        Box::pin(self.move_back(ranges)).await?;
         Err(went_back())
+    }
+
+    /// Moves back those offsets that are still where the commit has left them.
+    async fn move_back(&mut self, mut ranges: Vec<SliceRange>) -> Result<(), BoxError> {
+        let generation = self.record.control.generation();
+        while !ranges.is_empty() && self.record.control.generation() == generation {
+            let change = ProjectionChange::Advance(ranges.clone());
+            if self.record.save(&*self.store, change, Vec::new()).await? != SaveOutcome::Conflict {
+                break;
+            }
+            // Either the commit was lost too, which leaves nothing to undo, or another node has
+            // changed the version.
+            self.reload().await?;
+            ranges.retain(|range| position(&self.record.offsets, range.slice) == range.after);
+        }
+        Ok(())
     }
 }

@@ -37,6 +37,7 @@ impl Runner {
             self.waits_for_root =
                 !root.is_some_and(|root| parts::is_root_ready(&*self.store, options, &root));
         }
+        self.losses.note_reload(&self.record, &record);
         self.record = record;
         self.reload_at = time::now() + PROJECTION_POLL_INTERVAL;
         // A pause completes only after each owner has read it here. A node without slices can miss it.

@@ -98,6 +98,10 @@ async fn offsets(store: &dyn Store, other: &dyn Store) -> Checked {
         let (one, two) = try_join(advance(store), advance(other)).await?;
         assert_ne!(one, two, "an offset is advanced once");
     }
+    for (offset, expected) in [(23, Conflict), (24, Committed)] {
+        let outcome = save(store, name, 7, Advance(vec![range(1, offset, offset)])).await?;
+        assert_eq!(outcome, expected, "an empty range checks the offset");
+    }
     let expected = (7, "created".into(), positions([(1, 24)]));
     assert_eq!(load().await?, Some(expected));
 
