@@ -33,6 +33,7 @@ const HAS_PIN: u8 = 8;
 const NEEDS_BACKFILL: u8 = 16;
 const LACKS_SETUP: u8 = 32;
 const HAS_PART_KEYS: u8 = 64;
+const HAS_START: u8 = 128;
 
 /// Differs between projections, and between the builds of each.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,6 +69,17 @@ pub(super) struct Build {
     pub(super) pin: Option<VersionPin>,
     /// `None` for a root, and for a part that version 0.1 wrote last.
     pub(super) part_keys: Option<PartKeys>,
+    /// Set until the setup, if the build [starts at a given time](super::seek).
+    pub(super) start: Option<Start>,
+}
+
+/// The time from which a build handles events.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Start {
+    /// In milliseconds since the Unix epoch.
+    pub(super) time: u64,
+    /// The offsets have been moved to that time.
+    pub(super) is_reached: bool,
 }
 
 /// Keeps the idempotency keys of a part from those of the other parts that read the same kind.
@@ -126,6 +138,7 @@ impl Build {
             store_id: None,
             pin: None,
             part_keys: None,
+            start: None,
         }
     }
 
@@ -145,7 +158,8 @@ impl Build {
             | (u8::from(self.is_incomplete) * IS_INCOMPLETE)
             | (u8::from(self.store_id.is_some()) * HAS_STORE_ID)
             | (u8::from(self.pin.is_some()) * HAS_PIN)
-            | (u8::from(self.part_keys.is_some()) * HAS_PART_KEYS);
+            | (u8::from(self.part_keys.is_some()) * HAS_PART_KEYS)
+            | (u8::from(self.start.is_some()) * HAS_START);
         let mut numbers = vec![self.generation.0];
         numbers.extend(self.store_id);
         if let Some(pin) = self.pin {
@@ -153,6 +167,9 @@ impl Build {
         }
         if let Some(keys) = self.part_keys {
             numbers.extend([keys.id, keys.since]);
+        }
+        if let Some(start) = self.start {
+            numbers.extend([start.time, start.is_reached.into()]);
         }
         let bytes = std::iter::once(flags).chain(numbers.into_iter().flat_map(u64::to_be_bytes));
         for (index, byte) in (0..).zip(bytes) {
@@ -183,6 +200,12 @@ impl Build {
             build.part_keys = Some(PartKeys {
                 id: number()?,
                 since: number()?,
+            });
+        }
+        if flags & HAS_START != 0 {
+            build.start = Some(Start {
+                time: number()?,
+                is_reached: number()? != 0,
             });
         }
         Some(build)
@@ -246,6 +269,35 @@ mod tests {
         let stored = BTreeMap::from(keys.map(|key| (key, 0)));
         let build = Build {
             lacks_setup: true,
+            ..Build::new(Generation(7), false)
+        };
+        assert_eq!(Build::take_from(&mut stored.clone()), Some(build));
+
+        let mut written = BTreeMap::new();
+        build.insert_into(&mut written);
+        assert_eq!(written, stored);
+    }
+
+    #[test]
+    fn golden_build_from_a_time_loads() {
+        let bytes = [
+            [128].as_slice(),
+            &[0; 7],
+            &[7],
+            &[0; 7],
+            &[8],
+            &[0; 7],
+            &[1],
+        ]
+        .concat();
+        let keys = (0x80..).zip(bytes).map(|(index, byte)| [index, byte]);
+        let stored: BTreeMap<_, _> = keys.map(|key| (u16::from_be_bytes(key), 0)).collect();
+        let start = Start {
+            time: 8,
+            is_reached: true,
+        };
+        let build = Build {
+            start: Some(start),
             ..Build::new(Generation(7), false)
         };
         assert_eq!(Build::take_from(&mut stored.clone()), Some(build));

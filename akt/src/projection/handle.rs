@@ -5,13 +5,11 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use super::backfill::{Coverage, coverage};
-use super::build::{Build, Generation};
+use super::build::{Build, Generation, Start};
 use super::feed::system_time;
 use super::record::{Control, Mode, Record};
 use super::service::{Service, is_valid_name, purge};
-use super::{
-    LastError, Parameters, ProjectionError, State, Status, Value, history, page, parts, seek,
-};
+use super::{LastError, Parameters, ProjectionError, State, Status, Value, page, parts, seek};
 use crate::actor::StoreError;
 use crate::base::backoff::Backoff;
 use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN};
@@ -20,7 +18,7 @@ use crate::cluster::Cluster;
 use crate::persistence::Store;
 use crate::persistence::journal::Journal;
 use crate::persistence::store::{
-    Event, History, Positions, ProjectionChange, SaveOutcome, Statement, bounded,
+    Event, ProjectionChange, SaveOutcome, Statement, bounded, unix_millis,
 };
 
 /// The projections in a node's store, whether or not this node runs them.
@@ -112,7 +110,8 @@ impl Projections {
     ///
     /// # Errors
     /// Fails with [`Rejected`](crate::persistence::StoreErrorKind::Rejected) if the statement is
-    /// invalid or writes, or if PostgreSQL returns a type that [`Value`] lacks, such as `NUMERIC`.
+    /// invalid, writes, controls the transaction or changes the connection, or if PostgreSQL returns a
+    /// type that [`Value`] lacks, such as `NUMERIC`.
     pub async fn query(
         &self,
         sql: &'static str,
@@ -355,9 +354,9 @@ impl ProjectionHandle {
     /// [`Status::is_incomplete`] reports that.
     ///
     /// # Errors
-    /// See [`ProjectionHandle`]. A call that fails or is canceled may leave the projection paused.
-    /// Repeat it then, because resuming may rebuild from the start. Fails with [`ProjectionError::NoSetup`],
-    /// and changes nothing, if the projection has no setup.
+    /// See [`ProjectionHandle`]. A call that fails or is canceled has either changed nothing, or begun the
+    /// rebuild. It may then leave the projection paused, and [`resume`](Self::resume) continues from `time`.
+    /// Fails with [`ProjectionError::NoSetup`], and changes nothing, if the projection has no setup.
     pub async fn rebuild_from(&self, time: SystemTime) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
         self.root().check_setup(&*store).await?;
@@ -372,88 +371,43 @@ impl ProjectionHandle {
     pub async fn force_rebuild_from(&self, time: SystemTime) -> Result<(), ProjectionError> {
         let store = self.all.store().await?;
         let root = self.root();
-        let kind = root.load(&*store).await?.kind;
-        let offsets = seek::offsets_at(&*store, &kind, time).await;
-        let offsets = offsets.map_err(StoreError::unwritten)?;
-        // One write cannot both replace the data and set offsets, so the projection stays paused
-        // in between. It starts over if another command intervenes.
-        loop {
-            let record = root.load(&*store).await?;
-            let generation = Generation::replacing(record.version);
-            if rewind_paused(&*store, &record, generation).await?
-                && root.start_parts_at(&*store, generation, time).await?
-                && root.start_at(&*store, generation, &offsets).await?
-            {
-                Service::of(self.all.cluster.system())
-                    .signal
-                    .send_replace(());
-                return Ok(());
-            }
+        let time = unix_millis(time);
+
+        // The search is the slow step, so it comes before any change.
+        let mut feeds = Record::load_parts(&*store, &root.name).await?;
+        feeds.push(root.load(&*store).await?);
+        let mut starts = Vec::new();
+        for feed in feeds {
+            let offsets = seek::offsets_at(&*store, &feed.kind, time).await;
+            starts.push((feed.name, offsets.map_err(StoreError::unwritten)?));
         }
+
+        let generation = root.begin_paused_build(&*store, time).await?;
+        parts::align_all(&*store, &root.name).await?;
+        for (name, offsets) in &starts {
+            seek::reach_start(&*store, name, generation, offsets).await?;
+        }
+        root.apply(&*store, Command::Resume).await
     }
 
-    /// Moves each part to `time` in the paused build of this root. Returns `false` if the build was
-    /// replaced or resumed first.
-    async fn start_parts_at(
+    /// Begins a build that starts at `time`. The pause keeps the runners from repeating the caller's
+    /// search, and lets the caller repeat a failed call before any event is handled.
+    async fn begin_paused_build(
         &self,
         store: &dyn Store,
-        generation: Generation,
-        time: SystemTime,
-    ) -> Result<bool, ProjectionError> {
-        for part in self.parts(store).await? {
-            let kind = part.load(store).await?.kind;
-            let offsets = seek::offsets_at(store, &kind, time).await;
-            let offsets = offsets.map_err(StoreError::unwritten)?;
-            loop {
-                // As in `parts::align`, the root must be read after the part.
-                let record = part.load(store).await?;
-                if !is_paused_before_setup(&self.load(store).await?.control, generation) {
-                    return Ok(false);
-                }
-                if rewind_paused(store, &record, generation).await? {
-                    break;
-                }
-            }
-            if !part.start_at(store, generation, &offsets).await? {
-                return Ok(false);
-            }
-        }
-        Ok(true)
-    }
-
-    /// Moves a paused build to `offsets`, and resumes it. Returns `false` if it was replaced or
-    /// resumed first.
-    async fn start_at(
-        &self,
-        store: &dyn Store,
-        generation: Generation,
-        offsets: &Positions,
-    ) -> Result<bool, ProjectionError> {
+        time: u64,
+    ) -> Result<Generation, ProjectionError> {
         loop {
             let record = self.load(store).await?;
-            let mut control = record.control.clone();
-            if !is_paused_before_setup(&control, generation) {
-                return Ok(false);
-            }
-            let skipped = page::unread(&record.offsets, offsets);
-            if !skipped.is_empty() {
-                record
-                    .save(store, ProjectionChange::Advance(skipped), Vec::new())
-                    .await?;
-                continue;
-            }
-            if let Some(build) = control.build.as_mut().filter(|build| !build.reads_states) {
-                build.is_incomplete =
-                    history::of_kind(store, &record.kind).await? == History::Deleted;
-            }
-            control.mode = Mode::Running;
-            let data = control.encode()?;
+            let generation = Generation::replacing(record.version);
+            let mut control = rebuilt_as(&record, generation, Some(time));
+            control.mode = Mode::Paused;
             let change = ProjectionChange::Update {
-                data,
-                rewinds: false,
+                data: control.encode()?,
+                rewinds: true,
             };
             if record.save(store, change, Vec::new()).await? == SaveOutcome::Committed {
-                return Ok(true);
+                return Ok(generation);
             }
         }
     }
@@ -597,16 +551,26 @@ impl ProjectionHandle {
 /// Returns the data of a new build. The owners stay, so that the setup waits until they have
 /// finished their batches.
 pub(super) fn rebuilt(record: &Record) -> Control {
-    rebuilt_as(record, Generation::replacing(record.version))
+    rebuilt_as(record, Generation::replacing(record.version), None)
 }
 
-pub(super) fn rebuilt_as(record: &Record, generation: Generation) -> Control {
+/// A build that has a `start_time` needs no backfill.
+pub(super) fn rebuilt_as(
+    record: &Record,
+    generation: Generation,
+    start_time: Option<u64>,
+) -> Control {
     let control = &record.control;
     let reads_states = control.build.is_some_and(|build| build.reads_states);
     let build = Build {
         lacks_setup: control.lacks_setup(),
         part_keys: super::build::PartKeys::new(&record.name, 0),
-        ..Build::from_start(generation, reads_states)
+        needs_backfill: reads_states && start_time.is_none(),
+        start: start_time.map(|time| Start {
+            time,
+            is_reached: false,
+        }),
+        ..Build::new(generation, reads_states)
     };
     Control {
         build: Some(build),
@@ -615,28 +579,6 @@ pub(super) fn rebuilt_as(record: &Record, generation: Generation) -> Control {
         owners: control.owners.clone(),
         ..Control::default()
     }
-}
-
-/// Begins a paused build that needs no backfill. Returns `false` if the record has changed meanwhile.
-async fn rewind_paused(
-    store: &dyn Store,
-    record: &Record,
-    generation: Generation,
-) -> Result<bool, StoreError> {
-    let mut control = rebuilt_as(record, generation);
-    control.mode = Mode::Paused;
-    if let Some(build) = &mut control.build {
-        build.needs_backfill = false;
-    }
-    let change = ProjectionChange::Update {
-        data: control.encode()?,
-        rewinds: true,
-    };
-    Ok(record.save(store, change, Vec::new()).await? == SaveOutcome::Committed)
-}
-
-fn is_paused_before_setup(control: &Control, generation: Generation) -> bool {
-    control.generation() == generation && control.mode == Mode::Paused && !control.is_set_up
 }
 
 /// Repeats `check` until it returns a value or an error that is not transient.

@@ -6,7 +6,7 @@
 //! writing to an output that the setup is about to clear:
 //!
 //! 1. A part has the generation of its root. Whoever sees another one [rewinds](align) the part, which
-//!    also fences its commits.
+//!    also fences its commits, and gives it the root's [start time](super::seek).
 //! 2. The setup [waits](are_idle) until every part has the root's generation and no owner.
 //! 3. A part takes slices only while its root [is ready](is_root_ready).
 
@@ -47,7 +47,7 @@ pub(super) async fn align(
             return Ok(Some(root));
         }
         let change = ProjectionChange::Update {
-            data: rebuilt_as(part, generation).encode()?,
+            data: rebuilt_as(part, generation, root.control.start_time()).encode()?,
             rewinds: true,
         };
         // Whether the write commits or loses to another node's, the next load shows the result.

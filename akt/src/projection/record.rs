@@ -145,6 +145,17 @@ impl Control {
         self.build.is_some_and(|build| build.lacks_setup)
     }
 
+    /// Returns the time at which a build that is not set up starts, unless it starts at the first event.
+    pub(super) fn start_time(&self) -> Option<u64> {
+        Some(self.build?.start?.time)
+    }
+
+    /// Returns the [start time](Self::start_time) if the offsets have yet to be moved there.
+    pub(super) fn unreached_start_time(&self) -> Option<u64> {
+        let start = self.build?.start?;
+        (!start.is_reached).then_some(start.time)
+    }
+
     pub(super) fn store_id(&self) -> Option<u64> {
         self.build?.store_id
     }

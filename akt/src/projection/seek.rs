@@ -1,12 +1,49 @@
-//! Finds the positions at which a rebuild from a given time starts.
+//! Moves the offsets of a rebuild to the time at which it starts.
+//!
+//! One write cannot both begin a build and set its offsets, nor change several parts. So the write that
+//! begins the build stores the time, and no setup runs until the offsets have reached it. The caller of
+//! `rebuild_from` moves them. If it fails, the runners do so once the projection is resumed.
 
-use std::time::SystemTime;
-
+use super::build::Generation;
+use super::history;
 use super::page::{self, set_position};
+use super::record::Record;
 use crate::actor::StoreError;
 use crate::base::limits::PROJECTION_BATCH;
 use crate::persistence::Store;
-use crate::persistence::store::{Positions, SLICES, bounded, unix_millis};
+use crate::persistence::store::{History, Positions, ProjectionChange, SLICES, bounded};
+
+/// Moves the record `name` to the `offsets` of its start time, unless that is done or the build was replaced.
+pub(super) async fn reach_start(
+    store: &dyn Store,
+    name: &str,
+    generation: Generation,
+    offsets: &Positions,
+) -> Result<(), StoreError> {
+    // Whether a write commits or loses to another node's, the next load shows the result.
+    while let Some(mut record) = Record::load(store, Some(name)).await?.pop()
+        && let Some(mut build) = record.control.build
+        && let Some(start) = &mut build.start
+        && build.generation == generation
+        && !start.is_reached
+    {
+        let skipped = page::unread(&record.offsets, offsets);
+        let change = if skipped.is_empty() {
+            start.is_reached = true;
+            build.is_incomplete = !build.reads_states
+                && history::of_kind(store, &record.kind).await? == History::Deleted;
+            record.control.build = Some(build);
+            ProjectionChange::Update {
+                data: record.control.encode()?,
+                rewinds: false,
+            }
+        } else {
+            ProjectionChange::Advance(skipped)
+        };
+        record.save(store, change, Vec::new()).await?;
+    }
+    Ok(())
+}
 
 /// Returns, for each slice, the position before its first event that was written at `time` or later.
 ///
@@ -15,9 +52,8 @@ use crate::persistence::store::{Positions, SLICES, bounded, unix_millis};
 pub(super) async fn offsets_at(
     store: &dyn Store,
     kind: &str,
-    time: SystemTime,
+    time: u64,
 ) -> Result<Positions, StoreError> {
-    let time = unix_millis(time);
     let mut offsets = [0; SLICES as usize];
     let mut ends = bounded(store.projections().heads(kind)).await?;
     loop {

@@ -28,6 +28,7 @@ use tokio::sync::watch;
 
 use self::detached::Detached;
 use self::lag::Lag;
+use self::lost::Losses;
 use self::retry::Retry;
 pub(super) use self::versions::local_executable;
 use super::build::{AppVersion, Build, Generation, store_id};
@@ -37,7 +38,7 @@ use super::page::{self, Page, SlicePosition, position};
 use super::record::{Mode, Record, StoredError};
 use super::service::{Progress, Registered};
 use super::stall::Backlog;
-use super::{BoxError, Projections, history, parts, tables};
+use super::{BoxError, Projections, history, parts, seek, tables};
 use crate::base::backoff::Backoff;
 use crate::base::limits::{
     PROJECTION_BACKOFF_MIN, PROJECTION_BATCH, PROJECTION_ERROR_BYTES, PROJECTION_STORE_BACKOFF_MAX,
@@ -66,6 +67,7 @@ pub(super) struct Runner {
     timeline: Option<u64>,
     /// The timeline of the last batch. A record that was loaded on another one may have been lost.
     last_timeline: Option<u64>,
+    losses: Losses,
     /// The projection may have been paused since this node's last batch.
     was_suspended: bool,
     /// This runner is of a [part](parts) that may not write to the output now.
@@ -118,6 +120,7 @@ impl Runner {
             reload_at: time::now(),
             timeline: None,
             last_timeline: None,
+            losses: Losses::default(),
             was_suspended: true,
             heads,
             signal,
@@ -186,6 +189,9 @@ impl Runner {
             && self.detached.is_empty()
             && self.are_parts_idle().await?
         {
+            if let Some(time) = self.record.control.unreached_start_time() {
+                return Box::pin(self.reach_start(time)).await;
+            }
             self.read_timeline().await?;
             if self.has_lost_setup() {
                 return self.renew_generation().await;
@@ -223,6 +229,15 @@ impl Runner {
             &self.record.name,
         ))
         .await?)
+    }
+
+    /// Completes a rebuild from `time` whose caller has failed.
+    async fn reach_start(&mut self, time: u64) -> Result<(), BoxError> {
+        let Record { name, kind, .. } = &self.record;
+        let generation = self.record.control.generation();
+        let offsets = seek::offsets_at(&*self.store, kind, time).await?;
+        seek::reach_start(&*self.store, name, generation, &offsets).await?;
+        self.reload().await
     }
 
     async fn notify_resumed(&mut self) -> Result<(), BoxError> {
@@ -318,6 +333,7 @@ impl Runner {
         let hook = options.guard(|| Ok(options.setup.as_ref().map(|hook| hook(system))));
         let failed = |reason: String| BoxError::from(format!("setup failed: {reason}"));
         hook.await.map_err(|failure| failed(failure.message))?;
+        self.check_after_setup().await?;
         let mut control = self.record.control.clone();
         control.is_set_up = true;
         control.build = Some(Build {
@@ -329,6 +345,7 @@ impl Runner {
             store_id: options.uses_sql.then(|| store_id(&*self.store)),
             pin: control.pin(),
             part_keys: control.key_suffix().part,
+            start: None,
         });
         if is_incomplete {
             let message = format!(
