@@ -230,7 +230,8 @@ impl<K: GrainKey, T: 'static> Projection<K, T> {
     /// Sets statements that create and clear the projection's tables.
     ///
     /// They run in one transaction before the first event, and again in each
-    /// [rebuild](ProjectionHandle::rebuild).
+    /// [rebuild](ProjectionHandle::rebuild). The projection does not start if one of them controls the
+    /// transaction or changes the connection, as `BEGIN` and `SET` without `LOCAL` do.
     pub fn setup_sql(mut self, statements: impl IntoIterator<Item = &'static str>) -> Self {
         let statements = statements.into_iter().map(|sql| Statement::new(sql, ()));
         self.options.setup_sql = statements.collect();

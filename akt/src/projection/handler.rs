@@ -30,7 +30,8 @@ impl Transaction {
     /// Adds a statement, which refers to its parameters as `$1`, `$2` and so on.
     ///
     /// It runs after the handler has returned `Ok`. If the database rejects it, at once or at the
-    /// commit, the event fails.
+    /// commit, the event fails. So does a statement that controls the transaction, such as `COMMIT` or
+    /// `SAVEPOINT`, or that changes the connection, such as `SET` without `LOCAL` or `ATTACH`.
     pub fn execute(&mut self, sql: &'static str, parameters: impl Parameters) {
         self.statements.push(Statement::new(sql, parameters));
     }

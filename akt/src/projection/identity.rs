@@ -16,7 +16,8 @@ use crate::base::limits::{EVENT_POLL_MIN_INTERVAL, PROJECTION_BACKOFF_MIN, STORE
 use crate::base::time;
 use crate::persistence::data::schema::programs::{Category, Program, Programs};
 use crate::persistence::journal::{Journal, startup};
-use crate::persistence::store::{StoredProjection, bounded, retry_at_start};
+use crate::persistence::records::format::rejected;
+use crate::persistence::store::{StoredProjection, bounded, retry_at_start, sql_guard};
 use crate::persistence::{Store, identity};
 use crate::system::ActorSystem;
 
@@ -69,9 +70,19 @@ impl Definition {
         if definitions.is_empty() {
             return Ok(());
         }
+        for definition in definitions {
+            check_setup_sql(&definition.options)?;
+        }
         let should_retry = |error: &StoreError| startup::should_retry(system, error);
         retry_at_start(should_retry, || check(definitions, system)).await
     }
+}
+
+/// The store would refuse such a setup too, but only once the projection runs.
+fn check_setup_sql(options: &Options) -> Result<(), StoreError> {
+    let mut setup = options.setup_sql.iter();
+    let checked = setup.try_for_each(|statement| sql_guard::check_for_any_dialect(statement.sql));
+    checked.map_err(|reason| rejected(format!("the setup of {:?}: {reason}", options.name)))
 }
 
 async fn check(definitions: &[Definition], system: &ActorSystem) -> Result<(), StoreError> {

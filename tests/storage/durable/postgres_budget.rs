@@ -236,6 +236,7 @@ async fn settings_do_not_pass_between_jobs() {
     assert_eq!(store.concurrent_commits(), 1);
     let select = Statement::new("SELECT 1 WHERE current_setting('enable_seqscan')::bool", ());
     assert_eq!(store.projections().query(select).await.unwrap().len(), 1);
+    let hidden_set = "DO $$ BEGIN SET default_transaction_read_only = on; END $$";
     let write = ProjectionWrite {
         name: "a".to_owned(),
         kind: "List".to_owned(),
@@ -244,7 +245,7 @@ async fn settings_do_not_pass_between_jobs() {
             data: "".into(),
             offsets: Box::new([0; _]),
         },
-        statements: vec![Statement::new("SET default_transaction_read_only = on", ())],
+        statements: vec![Statement::new(hidden_set, ())],
     };
     assert_eq!(
         store.projections().save(write).await.unwrap(),

@@ -86,6 +86,25 @@ async fn named_tables_are_restored_on_sqlite() {
 }
 
 #[tokio::test]
+async fn stored_setup_that_commits_runs_in_no_import() {
+    let [(_a, source), (_b, target)] = [sqlite(), sqlite()];
+    let node = fill(&source, sales().tables(["items"])).await;
+    node.shutdown().await;
+    let commit = "UPDATE akt_projection_tables SET setup = 'COMMIT' WHERE setup LIKE 'INSERT%'";
+    execute(&source, commit);
+    let error = backup::copy(&source, &target, |_| {}).await.unwrap_err();
+    assert!(error.to_string().contains("`COMMIT` is not"), "{error}");
+
+    // The error's advice works, and the refused import has left nothing behind.
+    execute(
+        &target,
+        "CREATE TABLE shops (id INT PRIMARY KEY, sold BIGINT);
+         CREATE TABLE items (shop, \"a Note\", price, code, paid, day, absent)",
+    );
+    backup::copy(&source, &target, |_| {}).await.unwrap();
+}
+
+#[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn named_tables_are_restored_on_postgres() {
     let (_folder, first) = sqlite();

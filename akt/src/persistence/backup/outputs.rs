@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::BackupError;
 use super::tables::Row;
 use crate::persistence::store::manifest::{Manifest, quote, quote_table};
+use crate::persistence::store::sql_guard::{self, Dialect};
 use crate::persistence::{StoreError, StoreErrorKind};
 
 #[derive(Clone)]
@@ -52,4 +53,14 @@ pub(in crate::persistence) fn not_restored(error: &StoreError) -> BackupError {
         error.detail()
     );
     error.with_detail(detail).into()
+}
+
+/// Fails if the setup would end the transaction of the import, or change its connection.
+pub(in crate::persistence) fn check_setup(
+    manifest: &Manifest,
+    dialect: Dialect,
+) -> Result<(), BackupError> {
+    let mut setup = manifest.setup.iter();
+    let checked = setup.try_for_each(|sql| sql_guard::check(sql, dialect));
+    checked.map_err(|reason| not_restored(&StoreError::new(StoreErrorKind::Rejected, reason)))
 }

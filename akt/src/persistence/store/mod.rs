@@ -25,6 +25,7 @@ pub(super) mod projections;
 mod retry;
 pub(super) mod secondary;
 mod sql;
+pub(crate) mod sql_guard;
 mod sql_text;
 mod times;
 

@@ -48,8 +48,8 @@ pub trait ProjectionStore: Send + Sync {
 
     /// Returns a number that changes whenever the store may have lost commits, as in a failover.
     ///
-    /// A store that cannot lose commits while it is open returns `None`. If it does lose some, an offset
-    /// can be committed although the store has just lost what the event's handler wrote.
+    /// A store that has no such number returns `None`. A projection then notices a loss by its own
+    /// previous write, and can miss one that does not reach back that far.
     fn timeline(&self) -> StoreFuture<'_, Option<u64>>;
 
     /// Durably applies the whole write, or none of it.
@@ -162,7 +162,8 @@ pub struct ProjectionWrite {
     pub version: u64,
     /// The change.
     pub change: ProjectionChange,
-    /// SQL to run in order, in the same transaction.
+    /// SQL to run in order, in the same transaction. The store [rejects](SaveOutcome::Rejected) a statement
+    /// that would control that transaction, or change the connection beyond it.
     pub statements: Vec<Statement>,
 }
 
@@ -184,7 +185,7 @@ pub enum ProjectionChange {
         rewinds: bool,
     },
     /// Moves offsets from `after` to `to`, and keeps the version. Conflicts unless each is at
-    /// `after`. The slices are distinct.
+    /// `after`. The slices are distinct. `to` can be less than `after`, or equal to it.
     Advance(Vec<SliceRange>),
     /// Deletes the projection and its offsets.
     Delete,

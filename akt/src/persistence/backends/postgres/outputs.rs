@@ -18,6 +18,7 @@ use crate::persistence::backup::BackupError;
 use crate::persistence::backup::outputs::{self, OutputTable, table_names};
 use crate::persistence::backup::tables::{Batch, Item, Row};
 use crate::persistence::store::manifest::{self, Manifest, quote_table};
+use crate::persistence::store::sql_guard::Dialect;
 use crate::persistence::store::{Value, unavailable};
 
 /// Any server reads this text back exactly. A policy that would hide rows fails the export.
@@ -176,6 +177,11 @@ pub(super) async fn write(
             return Err(outputs::not_empty(&name));
         }
     }
+    for manifest in manifests {
+        if !all_exist(client, &manifest.tables).await.map_err(failed)? {
+            outputs::check_setup(manifest, Dialect::Postgres)?;
+        }
+    }
     let finish = prepare(client, manifests).await.map_err(failed)?;
     loop {
         match items.recv().await {
@@ -241,7 +247,8 @@ async fn prepare(client: &Client, manifests: &[Manifest]) -> Result<String, Erro
     for manifest in manifests {
         if !all_exist(client, &manifest.tables).await? {
             for sql in &manifest.setup {
-                client.batch_execute(sql).await?;
+                // Unlike `batch_execute`, this refuses a text with several statements.
+                client.execute_typed(sql, &[]).await?;
             }
         }
         for statement in manifest.statements() {

@@ -21,6 +21,7 @@ use super::{PostgresStore, bytes, dates, number, owners, range_columns};
 use crate::actor::StoreError;
 use crate::persistence::records::format::rejected;
 use crate::persistence::store::projections::{SELECT_HISTORIES, TIMELINE_CHANGED};
+use crate::persistence::store::sql_guard::{self, Dialect};
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int, manifest,
@@ -69,6 +70,9 @@ impl ProjectionStore for PostgresStore {
         timeline: Option<u64>,
     ) -> StoreFuture<'_, SaveOutcome> {
         Box::pin(async move {
+            if let Some(refused) = sql_guard::find_refused(&write.statements, Dialect::Postgres) {
+                return Ok(refused);
+            }
             let mut connection = self.tables.acquire().await?;
             let saved = async {
                 let transaction = connection.begin("").await?;
@@ -155,11 +159,13 @@ impl ProjectionStore for PostgresStore {
 
     fn query(&self, statement: Statement) -> StoreFuture<'_, Vec<Vec<Value>>> {
         Box::pin(async move {
+            sql_guard::check(statement.sql, Dialect::Postgres).map_err(rejected)?;
             let mut connection = self.tables.acquire().await?;
             let read = async {
                 let transaction = connection.begin("READ ONLY").await?;
                 match select(&transaction, &statement).await {
-                    Ok(rows) => transaction.commit().await.map(|()| rows),
+                    // A commit would keep the settings that a function has made for the session.
+                    Ok(rows) => transaction.rollback().await.map(|()| rows),
                     Err(error) if leaves_connection_usable(&error) => {
                         transaction.rollback().await?;
                         Ok(Err(query_error(error)))
@@ -384,7 +390,8 @@ fn statement_fault(error: &Error) -> Option<String> {
     let reported = error.as_db_error()?;
     match reported.code().code() {
         // A query that writes. In `save`, a read-only server has already refused the offsets.
-        "25006" => {}
+        // Or a statement that cannot run in a transaction, such as `VACUUM`.
+        "25006" | "25001" => {}
         // An unprepared statement has too few values.
         "08P01" if reported.routine() == Some("exec_bind_message") => {}
         // A pooler's session has other prepared statements than this client expects.

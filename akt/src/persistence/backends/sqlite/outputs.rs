@@ -10,6 +10,7 @@ use crate::persistence::backup::BackupError;
 use crate::persistence::backup::outputs::{self, OutputTable, table_names};
 use crate::persistence::backup::tables::{Batch, Item, Row};
 use crate::persistence::store::manifest::{self, Manifest, quote, quote_table, unqualified};
+use crate::persistence::store::sql_guard::Dialect;
 
 fn texts(db: &Connection, sql: &str, parameters: impl rusqlite::Params) -> Result<Vec<String>> {
     let mut select = db.prepare(sql)?;
@@ -102,6 +103,11 @@ pub(super) fn write(
     for name in table_names(manifests) {
         if has_rows(db, &name).map_err(failed)? {
             return Err(outputs::not_empty(&name));
+        }
+    }
+    for manifest in manifests {
+        if !all_exist(db, &manifest.tables).map_err(failed)? {
+            outputs::check_setup(manifest, Dialect::Sqlite)?;
         }
     }
     let triggers = prepare(db, manifests).map_err(failed)?;

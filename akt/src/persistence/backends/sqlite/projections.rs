@@ -7,6 +7,7 @@ use super::queries::{bytes, number};
 use super::{SqliteStore, blocking, commit_failed, failed};
 use crate::persistence::records::format::rejected;
 use crate::persistence::store::projections::SELECT_HISTORIES;
+use crate::persistence::store::sql_guard::{self, Dialect};
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int,
@@ -35,6 +36,9 @@ impl ProjectionStore for SqliteStore {
         _: Option<u64>,
     ) -> StoreFuture<'_, SaveOutcome> {
         blocking(&self.writer, move |writer| {
+            if let Some(refused) = sql_guard::find_refused(&write.statements, Dialect::Sqlite) {
+                return Ok(refused);
+            }
             let transaction = writer.begin()?;
             let outcome = save(&transaction, &write).map_err(failed)?;
             if outcome != SaveOutcome::Committed {
@@ -106,7 +110,8 @@ impl ProjectionStore for SqliteStore {
 
     fn query(&self, statement: Statement) -> StoreFuture<'_, Vec<Vec<Value>>> {
         blocking(&self.tables, move |db| {
-            // Otherwise, a statement such as `BEGIN` would freeze the view of later queries.
+            sql_guard::check(statement.sql, Dialect::Sqlite).map_err(rejected)?;
+            // The pragmas that the check allows are harmless only in a transaction.
             let transaction = db.transaction().map_err(failed)?;
             run(&transaction, &statement)
                 .map_err(failed)?
