@@ -17,8 +17,10 @@ use crate::actor::StoreError;
 use crate::base::limits::{PROJECTION_ERROR_BYTES, STORE_PAGE};
 use crate::base::text::Sanitized;
 use crate::base::time;
-use crate::grain::durable::hosts::backfills::{self, Backfill};
+use crate::grain::durable::hosts::backfills;
 use crate::persistence::Store;
+use crate::persistence::backfill::omitters::Query;
+use crate::persistence::backfill::passes::Backfill;
 use crate::persistence::backfill::{self, LatestEvent};
 use crate::persistence::jobs::{self, Job, JobProgress};
 use crate::persistence::journal::Journal;
@@ -74,6 +76,8 @@ pub(super) struct Backfiller {
     /// The build for which this node has last worked on a pass.
     attempted: Option<Generation>,
     has_reported_wait: bool,
+    /// Set while this node waits for the processes with named actors to reply.
+    query: Option<Query>,
 }
 
 impl Job for Backfiller {
@@ -108,6 +112,7 @@ impl Backfiller {
             assigned,
             attempted: None,
             has_reported_wait: false,
+            query: None,
         };
         jobs::run(backfiller, progress).await;
     }
@@ -124,6 +129,8 @@ impl Backfiller {
         build: Generation,
         progress: &JobProgress,
     ) -> Result<bool, StoreError> {
+        // A failure of the store may also block the replies, so their time then begins again.
+        let mut query = self.query.take();
         let projection = self.definition.options.name;
         let kind = self.definition.options.kind;
         let journal = Journal::of(&self.system);
@@ -156,7 +163,9 @@ impl Backfiller {
                 Ok(false)
             }
             replaced => {
-                let host = bounded(backfills::begin(list, kind, replaced.as_ref())).await?;
+                let host =
+                    bounded(backfills::begin(list, kind, replaced.as_ref(), &mut query)).await?;
+                self.query = query;
                 let has_reported = std::mem::replace(&mut self.has_reported_wait, host.is_some());
                 if let Some(host) = &host
                     && !has_reported

@@ -7,7 +7,8 @@ use akt::node::NodeBuilder;
 use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::store::{
-    EntityId, IndexState, InspectableStore, LogSync, SecondaryIndexStore, Snapshot, Write,
+    EntityId, IndexState, IndexedStore, InspectableStore, LogSync, SecondaryIndexStore, Snapshot,
+    Write,
 };
 use akt::wire::KeyBytes;
 use akt_tests::support::Warnings;
@@ -425,20 +426,112 @@ impl Till {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn states_of_named_actors_are_backfilled() {
-    let store = MemoryStore::new();
-    let node = bare(store.clone()).start().await.unwrap();
-    let till = node.system().spawn(OldTill(0)).name("till").await.unwrap();
-    till.add().await.unwrap();
-    node.shutdown().await;
+#[actor(name = "Drawer", durable)]
+#[derive(Default)]
+struct Drawer {
+    is_open: bool,
+}
 
+#[handlers]
+impl Drawer {
+    #[handler]
+    pub fn open(&mut self) {
+        self.is_open = true;
+    }
+}
+
+/// Returns a node with the projection `p`, and the sum of the states that it has got.
+async fn with_till_feed(store: &MemoryStore) -> (Node, Arc<AtomicU64>) {
     let total = Arc::new(AtomicU64::new(0));
     let seen = Arc::clone(&total);
     let projection = Projection::new("p", Feed::actor_states::<Till>(), move |event, _| {
         seen.fetch_add(event.value.unwrap().0, SeqCst);
         async { Ok(()) }
     });
-    wait_until_caught_up(&bare(store).projection(projection).start().await.unwrap()).await;
+    let builder = bare(store.clone()).projection(projection);
+    (builder.start().await.unwrap(), total)
+}
+
+/// Reads the stored record of the processes that run named actors without `changes`.
+async fn has_old_process(store: &MemoryStore) -> bool {
+    let records = store.scan(&hosts(), b"q", b"r", 10).await.unwrap();
+    records.iter().any(|record| record.data == "present")
+}
+
+/// Starts a node of the old release, which saves the state 1 under `name`.
+async fn with_old_till(store: &MemoryStore, name: &'static str) -> (Node, OldTillRef) {
+    let node = bare(store.clone()).start().await.unwrap();
+    let till = node.system().spawn(OldTill(0)).name(name).await.unwrap();
+    till.add().await.unwrap();
+    (node, till)
+}
+
+#[tokio::test(start_paused = true)]
+async fn backfill_waits_for_named_actors_without_changes() {
+    let store = MemoryStore::new();
+    let (old, till) = with_old_till(&store, "first").await;
+    let (node, total) = with_till_feed(&store).await;
+    let projection = node.projection("p");
+    let early = tokio::time::timeout(secs(60), projection.caught_up());
+    assert!(early.await.is_err());
+
+    // The backfill has not fenced the actor.
+    till.add().await.unwrap();
+    old.shutdown().await;
+    wait_until_caught_up(&node).await;
+    assert_eq!(total.load(SeqCst), 2);
+
+    // A node of the old release runs again, and leaves before the backfill has looked.
+    with_old_till(&store, "second").await.0.shutdown().await;
+    wait_until_caught_up(&node).await;
+    assert_eq!(total.load(SeqCst), 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn named_actors_are_backfilled_after_a_crash() {
+    let store = MemoryStore::new();
+    let _old = with_old_till(&store, "first").await;
+    let crashed = store.backup();
+    assert!(has_old_process(&crashed).await);
+
+    let (node, total) = with_till_feed(&crashed).await;
+    wait_until_caught_up(&node).await;
     assert_eq!(total.load(SeqCst), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn process_that_has_missed_a_backfill_reports_itself_again() {
+    let store = MemoryStore::new();
+    let (old, _till) = with_old_till(&store, "first").await;
+    // The old process does not see the backfill on the copy.
+    let copy = store.backup();
+    let (node, _) = with_till_feed(&copy).await;
+    wait_until_caught_up(&node).await;
+    node.shutdown().await;
+
+    store.restore(&copy);
+    assert!(!has_old_process(&store).await);
+    pass(secs(5)).await;
+    assert!(has_old_process(&store).await);
+    old.shutdown().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn other_named_actors_do_not_delay_a_backfill() {
+    let store = MemoryStore::new();
+    let other = bare(store.clone()).start().await.unwrap();
+    let till = other.system().spawn(Till(0)).name("till").await.unwrap();
+    till.total().await.unwrap();
+    let drawer = other
+        .system()
+        .spawn(Drawer::default())
+        .name("drawer")
+        .await
+        .unwrap();
+    drawer.open().await.unwrap();
+
+    let (node, _) = with_till_feed(&store).await;
+    let projection = node.projection("p");
+    let caught_up = tokio::time::timeout(secs(10), projection.caught_up());
+    caught_up.await.unwrap().unwrap();
 }

@@ -20,6 +20,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::RwLock;
 use tokio::sync::{Notify, OnceCell, Semaphore};
 
+use super::backfill::omitters::OmittedKinds;
 use super::entity::transaction::{CommitQueue, Part, Resolution};
 use super::identity::actor_fields::RecordedTypes;
 use super::identity::actor_names::RenameChecks;
@@ -71,6 +72,7 @@ pub(crate) struct Journal {
     pub(super) restore_detector: RestoreDetector,
     pub(super) rename_checks: RenameChecks,
     pub(super) recorded_types: RecordedTypes,
+    pub(super) omitted_kinds: OmittedKinds,
     pub(crate) sharing: Sharing,
     /// By kind.
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
@@ -245,6 +247,7 @@ impl Journal {
                 restore_detector: RestoreDetector::default(),
                 rename_checks: RenameChecks::default(),
                 recorded_types: RecordedTypes::default(),
+                omitted_kinds: OmittedKinds::default(),
                 sharing: Sharing::default(),
                 write_watchers: RwLock::default(),
                 kinds: RwLock::default(),

@@ -45,6 +45,8 @@ pub(crate) enum RecordKind {
     /// A page of a saga's buffered signals.
     #[cfg(feature = "saga")]
     SagaSignals,
+    /// In `akt.hosts`, the processes that run named actors of one kind without `durable(changes)`.
+    Omitters,
     /// A reminder, or a grain's task.
     Reminder,
     /// A durable send.
@@ -83,6 +85,7 @@ impl RecordKind {
             Self::Unchanged => b'o',
             #[cfg(feature = "saga")]
             Self::SagaSignals => b'p',
+            Self::Omitters => b'q',
             Self::Reminder => b'r',
             Self::Send => b's',
             Self::RetiredKey => b't',

@@ -6,6 +6,7 @@ use crate::base::limits::STORE_PAGE;
 use crate::persistence::records::format::{
     HOME_SETTINGS_PREFIX, HOSTS_KIND, KEYED_BY_KIND, SCHEMA_KIND,
 };
+use crate::persistence::records::record_kind::RecordKind;
 use crate::persistence::store::{EntityId, SLICES, Statement};
 
 /// Gives the events of the kind `$1` the positions after `$2`, by time. Clocks differ, so each event
@@ -31,10 +32,11 @@ impl KindRename {
 
     /// The grains of a running node would start empty under the old name.
     pub(super) async fn check_hosts(&self, db: &dyn Session) -> Result<(), StoreError> {
-        const SELECT: &str = "SELECT 1 FROM akt_records WHERE kind = $1 LIMIT 1";
+        const SELECT: &str = "SELECT 1 FROM akt_records WHERE kind = $1 AND name < $2 LIMIT 1";
+        let end = RecordKind::Host.end().to_vec();
         if self.is_forced
             || db
-                .run(Statement::new(SELECT, (HOSTS_KIND,)))
+                .run(Statement::new(SELECT, (HOSTS_KIND, end)))
                 .await?
                 .is_empty()
         {

@@ -6,19 +6,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-use super::backfills::Backfills;
 use crate::actor::StoreError;
-use crate::base::backoff::Backoff;
-use crate::base::time;
+use crate::persistence::backfill::passes::{self, entity};
 use crate::persistence::data::StoredKind;
 use crate::persistence::journal::Journal;
 use crate::persistence::journal::sharing::Pace;
-use crate::persistence::records::format::HOSTS_KIND;
 use crate::persistence::records::record_kind::RecordKind;
-use crate::persistence::store::{
-    Activation, EntityId, LogSync, PollRead, PollResult, Record, RecordId, Store, WriteOutcome,
-    unavailable,
-};
+use crate::persistence::store::{PollRead, PollResult, Record, RecordId, Store};
 use crate::remote::{NodeId, cbor};
 use crate::wire::KindId;
 
@@ -26,11 +20,6 @@ const HOSTS_MAX: usize = 16_384;
 
 /// Keeps a record small if discovery finds many addresses.
 const SEEDS_MAX: usize = 16;
-
-/// How often a write is tried while those of other nodes come first.
-pub(super) const ATTEMPTS: usize = 32;
-pub(super) const BACKOFF: Backoff =
-    Backoff::exponential(Duration::from_millis(5), Duration::from_millis(250)).jitter(1.0);
 
 /// What a process says about itself. It is stored as CBOR, so the field names must not change.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -180,10 +169,6 @@ impl HostRecord {
     }
 }
 
-pub(super) fn entity() -> EntityId {
-    EntityId::new(HOSTS_KIND, Bytes::new())
-}
-
 /// Returns the name of the record of the process with this random ID.
 pub(super) fn name(id: u64) -> Bytes {
     RecordKind::Host.name(&[format!("{id:016x}").as_bytes()])
@@ -215,41 +200,8 @@ pub(super) async fn put(
     name: &Bytes,
     host: &HostRecord,
 ) -> Result<(), StoreError> {
-    let mut delays = BACKOFF.delays();
-    for _ in 0..ATTEMPTS {
-        let row = row(store).await?;
-        let mut backfills = Backfills::of(&row);
-        backfills.forget_omitted_by(host);
-        let mut write = backfills.into_write(&row)?;
-        write.put.push(Record {
-            entity: entity(),
-            name: name.clone(),
-            data: cbor::encode(host).into(),
-            due: None,
-        });
-        if store.commit(vec![write]).await? == [WriteOutcome::Committed] {
-            return Ok(());
-        }
-        time::sleep(delays.advance()).await;
-    }
-    Err(contended())
-}
-
-pub(super) fn contended() -> StoreError {
-    unavailable("other nodes are updating the list of hosts")
-}
-
-/// Reads the list's row, or creates it. The epoch is not raised, so one of several concurrent writes
-/// always succeeds.
-pub(super) async fn row(store: &dyn Store) -> Result<Activation, StoreError> {
-    if let Some(row) = store.read(&entity()).await? {
-        return Ok(row);
-    }
-    let created = store
-        .activate(vec![entity()], LogSync::Awaited)
-        .await?
-        .pop();
-    Ok(created.unwrap_or_default())
+    let data = cbor::encode(host).into();
+    passes::put_record(store, name.clone(), data, |kind| host.omits_changes(kind)).await
 }
 
 pub(super) async fn remove(store: &dyn Store, name: Bytes) -> Result<(), StoreError> {

@@ -14,7 +14,7 @@ use crate::actor::{StoreError, StoreErrorKind, StoredState};
 use crate::base::limits::STORE_RECOVERY_WAIT;
 use crate::base::rng::Rng;
 use crate::base::time;
-use crate::persistence::backfill::{self, LatestEvent};
+use crate::persistence::backfill::{self, LatestEvent, omitters};
 use crate::persistence::entity::Entity;
 use crate::persistence::entity::proto::{Changes, EventNumber, Keys, Sequence};
 use crate::persistence::jobs::key_sweep;
@@ -219,6 +219,9 @@ async fn admit_and_load<'a>(
     // The grain service sweeps the kinds of grains, but nothing lists the types of durable actors.
     if entity.actor.base().owner().is_none() {
         key_sweep::start(&entity.system, &entity.id.kind, entity.options);
+        if !entity.options.records_changes {
+            Box::pin(omitters::join(&entity.system, &entity.id.kind)).await?;
+        }
     }
     let mut permit = wait_for_load_permit(entity).await?;
     let loaded = load(entity, connection, fields, admitted_with).await?;

@@ -6,6 +6,9 @@
 //! An activation appends its own event while it loads. A projection's backfill therefore only writes to
 //! entities that are idle, and fails no call.
 
+pub(crate) mod omitters;
+pub(crate) mod passes;
+
 use bytes::Bytes;
 
 use super::journal::Journal;
