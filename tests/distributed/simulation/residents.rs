@@ -201,6 +201,14 @@ fn deletion_takes_a_grain_off_the_control_log_once_there_is_a_quorum() {
     }
 }
 
+fn purge(sim: &mut Simulation, node: usize, key: u64) -> Result<(), String> {
+    sim.run_on(node, move |node| async move {
+        let entity = node.stored::<Sensor>().entity(&key).unwrap();
+        let purged = entity.purge().await;
+        purged.map(drop).map_err(|error| error.to_string())
+    })
+}
+
 #[test]
 fn purge_through_another_node_needs_a_quorum_only_for_a_listed_grain() {
     const LISTED: u64 = 0;
@@ -223,23 +231,71 @@ fn purge_through_another_node_needs_a_quorum_only_for_a_listed_grain() {
     (2..5).for_each(|node| sim.kill(node));
     sim.run_for(15 * SECOND);
 
-    let purge = |sim: &mut Simulation, key: u64| {
-        sim.run_on(1, move |node| async move {
-            let entity = node.stored::<Sensor>().entity(&key).unwrap();
-            entity
-                .purge()
-                .await
-                .map(drop)
-                .map_err(|error| error.to_string())
-        })
-    };
-    assert_eq!(purge(&mut sim, UNLISTED), Ok(()));
-    let error = purge(&mut sim, LISTED).unwrap_err();
+    assert_eq!(purge(&mut sim, 1, UNLISTED), Ok(()));
+    let error = purge(&mut sim, 1, LISTED).unwrap_err();
     assert!(error.contains("may be kept alive"), "{error}");
 
     sim.start_all();
     sim.run_for(20 * SECOND);
-    assert_eq!(purge(&mut sim, LISTED), Ok(()));
+    assert_eq!(purge(&mut sim, 1, LISTED), Ok(()));
     sim.run_for(5 * SECOND);
     assert_eq!(active(&sim), 0);
+}
+
+#[test]
+fn host_that_has_not_read_the_control_log_takes_no_grain_for_unlisted() {
+    // Without its data directory, the host learns only from the other member that there is a log.
+    for stop in [Simulation::kill, Simulation::wipe] {
+        let mut sim = Simulation::new(seed(), 5, |index, node| match index {
+            0 => node.data_dir("data").grain::<Sensor>(),
+            _ => node.data_dir("data"),
+        });
+        sim.start_all();
+        sim.run_on(0, |node| async move {
+            for key in 0..4 {
+                node.grain::<Sensor>(key).keep(true, false).await.unwrap();
+                let grains = node.grains();
+                grains.keep_alive::<ListedSensor>(&key, true).await.unwrap();
+            }
+        });
+        voters(&mut sim, 0, 5);
+        (2..5).for_each(|node| sim.kill(node));
+        sim.run_for(15 * SECOND);
+        stop(&mut sim, 0);
+        sim.start(0);
+        sim.run_for(15 * SECOND);
+
+        for node in 0..2 {
+            let error = purge(&mut sim, node, 0).unwrap_err();
+            assert!(error.contains("may be kept alive"), "{error}");
+        }
+        // These need no quorum, and leave the removal for later.
+        sim.run_on(0, |node| async move {
+            node.grain::<Sensor>(1).close().await.unwrap();
+            node.grain::<Sensor>(2).keep(false, false).await.unwrap();
+        });
+
+        sim.start_all();
+        sim.run_for(20 * SECOND);
+        assert_eq!(purge(&mut sim, 0, 0), Ok(()));
+        sim.run_for(5 * SECOND);
+        assert_eq!(active(&sim), 1);
+    }
+}
+
+#[test]
+fn purge_needs_no_majority_and_founds_no_log_in_a_cluster_without_one() {
+    let mut sim = cluster(&Log::default());
+    sim.run_on(0, |node| async move {
+        for key in 0..2 {
+            node.grain::<Sensor>(key).keep(true, false).await.unwrap();
+        }
+    });
+    assert_eq!(purge(&mut sim, 0, 0), Ok(()));
+    let quorum = sim.run_on(0, |node| async move { node.cluster().quorum().await });
+    assert_eq!(quorum, Ok(None));
+
+    (1..3).for_each(|node| sim.kill(node));
+    sim.run_for(15 * SECOND);
+    assert_eq!(purge(&mut sim, 0, 1), Ok(()));
 }

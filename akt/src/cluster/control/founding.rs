@@ -175,6 +175,40 @@ impl Control {
         nodes
     }
 
+    /// Returns `true` if this node or a member that responds knows a log. This needs no quorum, and founds no log.
+    pub(crate) async fn has_log(self: &Arc<Self>) -> bool {
+        if self.local.lock().await.known.log.is_some() {
+            return true;
+        }
+
+        // Each member is asked once, since the leader of a later log announces itself to this node too.
+        let me = self.membership.local_node();
+        let mut nodes = self.oldest_first();
+        {
+            let mut without_log = self.without_log.lock();
+            if without_log.len() >= nodes.len() {
+                without_log.retain(|node| nodes.contains(node));
+            }
+            nodes.retain(|node| *node != me && !without_log.contains(node));
+        }
+        let requests = nodes
+            .iter()
+            .map(|node| self.call(node.addr, Status::default()));
+        let reports = join_all(requests).await;
+
+        let mut has_log = false;
+        for (node, report) in nodes.into_iter().zip(reports) {
+            match report.map(|report| report.log) {
+                Some(Some(_)) => has_log = true,
+                Some(None) => {
+                    self.without_log.lock().insert(node);
+                }
+                None => {}
+            }
+        }
+        has_log
+    }
+
     pub(super) async fn request_founding(self: &Arc<Self>) {
         if self.local.lock().await.known.log.is_some() {
             return;

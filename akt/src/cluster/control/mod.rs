@@ -45,6 +45,7 @@ mod storage;
 mod voters;
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -215,6 +216,8 @@ pub(crate) struct Control {
     /// This node runs a grain service, which has duties on the leader, and is not leaving.
     is_eligible: AtomicBool,
     seen_progress: SeenProgress,
+    /// The members that have reported that they know no log.
+    without_log: parking_lot::Mutex<BTreeSet<NodeId>>,
 }
 
 impl Control {
@@ -242,6 +245,7 @@ impl Control {
             leading: watch::Sender::default(),
             is_eligible: AtomicBool::new(false),
             seen_progress: SeenProgress::default(),
+            without_log: parking_lot::Mutex::default(),
         });
         system.expose(&control, Self::stats);
         let repairing = control.disk.is_durable().then(|| {

@@ -5,14 +5,15 @@
 //! replace a lost node.
 //!
 //! A durable grain is on the list only if akt 0.1 has put it there. A deletion, a purge, an erasure or an expiry
-//! takes it off.
+//! takes it off. A host that has not read the list yet cannot tell whether a grain is on it. It asks the log or the
+//! grain's owner, and if neither can tell, the operation fails or leaves the removal for later.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::{BoxFuture, join_all, join3};
+use futures_util::future::{BoxFuture, join, join_all};
 use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
@@ -47,16 +48,22 @@ pub(in crate::grain) struct KeptKeys {
 #[derive(Default)]
 struct Keys {
     listed: BTreeSet<Bytes>,
+    /// Until this node has read the list, `listed` has only the grains that it has set itself.
+    is_read: bool,
     /// What this node has set since the last read began. It takes precedence.
     recent: BTreeMap<Bytes, bool>,
-    /// The grains that this node has yet to take off the list. It does not keep them alive meanwhile.
+    /// The grains that this node has yet to take off the list, if they are on it. It does not keep them alive meanwhile.
     ending: BTreeSet<Bytes>,
 }
 
 impl Keys {
-    fn is_listed(&self, key: &[u8]) -> bool {
-        let recent = self.recent.get(key).copied();
-        recent.unwrap_or_else(|| self.listed.contains(key))
+    /// Returns `None` if this node cannot tell.
+    fn is_listed(&self, key: &[u8]) -> Option<bool> {
+        match self.recent.get(key) {
+            Some(is_kept) => Some(*is_kept),
+            None if self.listed.contains(key) => Some(true),
+            None => self.is_read.then_some(false),
+        }
     }
 
     /// Returns `true` if there were recent changes.
@@ -76,13 +83,14 @@ impl Keys {
 impl KeptKeys {
     pub(in crate::grain) fn contains(&self, key: &[u8]) -> bool {
         let keys = self.keys.read();
-        keys.is_listed(key) && !keys.ending.contains(key)
+        keys.is_listed(key) == Some(true) && !keys.ending.contains(key)
     }
 
     /// Takes a grain off the list, if it is on it, as soon as there is a quorum.
     #[cfg(feature = "persistence")]
     pub(in crate::grain) fn remove_later(&self, key: &Bytes) {
-        if self.contains(key) {
+        let is_listed = self.keys.read().is_listed(key);
+        if is_listed != Some(false) {
             self.keys.write().ending.insert(key.clone());
             self.removal_wanted.notify_one();
         }
@@ -165,7 +173,7 @@ impl Request for Unlisted {
     type Response = ();
 }
 
-/// Asks a grain's owner whether its copy of the list has the grain. The response is `None` if it has no copy.
+/// Asks a grain's owner whether its copy of the list has the grain. The response is `None` if it cannot tell.
 #[derive(Serialize, Deserialize)]
 struct IsListed {
     kind: KindId,
@@ -177,10 +185,10 @@ impl Request for IsListed {
     type Response = Option<bool>;
 }
 
-/// Returns `None` unless this node has a copy of the kind's list.
+/// Returns `None` unless this node hosts the kind, and its copy of the list can tell.
 fn is_in_copy(service: &Service, kind: KindId, key: &[u8]) -> Option<bool> {
     let copy = service.hosts.get(&kind)?.kept()?;
-    Some(copy.keys.read().is_listed(key))
+    copy.keys.read().is_listed(key)
 }
 
 pub(in crate::grain) fn serve(remote: &Remote, service: Weak<Service>) {
@@ -214,9 +222,8 @@ async fn notify_owner(service: &Service, request: Unlisted) {
     }
 }
 
-/// Takes a grain off the list if it is on it. Any other grain needs no quorum, if this node hosts its kind or can
-/// reach its owner.
-#[cfg(feature = "persistence")]
+/// Takes a grain off the list if it is on it. Any other grain needs no quorum, if this node or the grain's owner
+/// has read the list, or if the cluster has no control log.
 pub(in crate::grain) async fn end(
     service: Arc<Service>,
     kind: KindId,
@@ -232,38 +239,59 @@ pub(in crate::grain) async fn end(
     Ok(())
 }
 
-/// Finds out whether a grain is on the list, on a node that has no copy.
+/// Like [`end`], but does nothing if neither the log nor a host can tell soon. The caller must then
+/// [leave the removal to a host](KeptKeys::remove_later).
 #[cfg(feature = "persistence")]
+pub(in crate::grain) async fn end_if_known(
+    service: Arc<Service>,
+    kind: KindId,
+    key: &[u8],
+) -> Result<(), OperationError> {
+    let mut is_kept = is_in_copy(&service, kind, key);
+    if is_kept.is_none() && service.coordinator().cluster.control().knows_leader() {
+        is_kept = ask_log_or_owner(&service, kind, key).await;
+    }
+    if is_kept == Some(true) {
+        set_listed(service, kind, KeyBytes::unchecked(key), false).await?;
+    }
+    Ok(())
+}
+
+/// Finds out whether a grain is on the list, on a node whose copy cannot tell.
 async fn ask_if_listed(
     service: &Service,
     kind: KindId,
     key: &[u8],
 ) -> Result<bool, OperationError> {
+    // A query would found a log in a cluster that needs none.
+    if !service.coordinator().cluster.control().has_log().await {
+        return Ok(false);
+    }
+    match ask_log_or_owner(service, kind, key).await {
+        Some(is_listed) => Ok(is_listed),
+        // Only the log can tell now, so this waits for a quorum, or fails.
+        None => is_in_log(service, kind, key).await,
+    }
+}
+
+/// Returns `None` if neither tells in time.
+async fn ask_log_or_owner(service: &Service, kind: KindId, key: &[u8]) -> Option<bool> {
     if let Some(Ok(is_listed)) = time::within(PROPAGATION, is_in_log(service, kind, key)).await {
-        return Ok(is_listed);
+        return Some(is_listed);
     }
     let coordinator = service.coordinator();
     let owner = coordinator.view().layout.owner(kind, key);
-    if let Some(owner) = owner
-        && let Some(remote) = coordinator.cluster.remote()
-    {
-        let key = Bytes::copy_from_slice(key);
-        let reply = remote.request(owner.addr, &IsListed { kind, key });
-        if let Some(Ok(Some(is_listed))) = time::within(PROPAGATION, reply).await {
-            return Ok(is_listed);
-        }
-    }
-    // Only the log can tell now, so this waits for a quorum, or fails.
-    is_in_log(service, kind, key).await
+    let owner = owner.filter(|owner| *owner != coordinator.me)?;
+    let request = IsListed {
+        kind,
+        key: Bytes::copy_from_slice(key),
+    };
+    let reply = coordinator.cluster.remote()?.request(owner.addr, &request);
+    time::within(PROPAGATION, reply).await?.ok()?
 }
 
-#[cfg(feature = "persistence")]
 async fn is_in_log(service: &Service, kind: KindId, key: &[u8]) -> Result<bool, OperationError> {
     let control = service.coordinator().cluster.control();
-    // A query would found a log in a cluster that needs none.
-    if !control.knows_leader() {
-        return Ok(false);
-    }
     let names = names(service, kind, key).await?;
     for name in names.shared.into_iter().chain([names.own]) {
         if control.job(&name).await?.is_some() {
@@ -273,19 +301,21 @@ async fn is_in_log(service: &Service, kind: KindId, key: &[u8]) -> Result<bool, 
     Ok(false)
 }
 
-/// Follows the list, once the cluster has a control log.
+/// Follows the list, once the control log has a leader.
 pub(in crate::grain) async fn run(service: Arc<Service>) {
-    service.coordinator().cluster.control().leader_known().await;
     let hosts = service.hosts.iter();
     let removals =
         hosts.filter_map(|(kind, host)| Some(remove_ended(&service, *kind, host.kept()?)));
-    let removals = join_all(removals);
-    join3(
-        read_list(Arc::clone(&service)),
-        reactivate(Arc::clone(&service)),
-        removals,
-    )
-    .await;
+    let follow = async {
+        service.coordinator().cluster.control().leader_known().await;
+        join(
+            read_list(Arc::clone(&service)),
+            reactivate(Arc::clone(&service)),
+        )
+        .await;
+    };
+    // The removals do not wait for a leader, or a cluster without a log would collect the keys of its deleted grains.
+    join(follow, join_all(removals)).await;
 }
 
 /// Carries out the removals that no caller waits for, and repeats those that fail.
@@ -296,8 +326,7 @@ async fn remove_ended(service: &Arc<Service>, kind: KindId, kept: &KeptKeys) {
             kept.removal_wanted.notified().await;
             continue;
         };
-        let removal = set_listed(Arc::clone(service), kind, KeyBytes::unchecked(&key), false);
-        if let Err(error) = removal.await {
+        if let Err(error) = end(Arc::clone(service), kind, &key).await {
             tracing::debug!(%error, ?kind, "failed to stop keeping a grain alive; retrying");
             time::sleep(INTERVAL).await;
         } else {
@@ -327,7 +356,9 @@ async fn read_list(service: Arc<Service>) {
             known = Some(targets.digest);
             for (kind, copy) in copies() {
                 let own = grains.iter().filter(|(of, _)| *of == kind);
-                copy.write().listed = own.map(|(_, key)| key.clone()).collect();
+                let mut copy = copy.write();
+                copy.listed = own.map(|(_, key)| key.clone()).collect();
+                copy.is_read = true;
             }
         }
         time::sleep(INTERVAL).await;

@@ -42,6 +42,7 @@ pub use self::stored::StoredGrains;
 pub(super) use self::stored::Types;
 pub use self::upgrade::DroppedField;
 use super::directory::host::Host;
+use super::directory::keep_alive;
 use super::durable::task::Runner;
 use super::durable::transaction::Transactions;
 use super::handoff::NO_HOST;
@@ -381,13 +382,23 @@ impl DurableGrains for DurableService {
             let Some(service) = self.service.upgrade() else {
                 return Ok(());
             };
-            let ended =
-                super::directory::keep_alive::end(service, KindId::of(&entity.kind), &entity.key);
+            let ended = keep_alive::end(service, KindId::of(&entity.kind), &entity.key);
             ended.await.map_err(|error| {
                 unavailable(format!(
                     "the grain may be kept alive, and turning that off failed: {error}"
                 ))
             })
+        })
+    }
+
+    fn end_keep_alive_soon<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, ()> {
+        Box::pin(async move {
+            if let Some(service) = self.service.upgrade() {
+                let kind = KindId::of(&entity.kind);
+                drop(keep_alive::end_if_known(service, kind, &entity.key).await);
+            }
+            // This does nothing if the grain is known to be off the list by now.
+            self.unlist_kept(entity);
         })
     }
 

@@ -51,7 +51,8 @@ pub(in crate::grain) fn set_kept(
     Box::pin(async move {
         let kind = KindId::of(kind);
         if !is_kept {
-            keep_alive::end(Arc::clone(&service), kind, key.as_slice()).await?;
+            // The commit of the step makes the owner finish the removal.
+            keep_alive::end_if_known(Arc::clone(&service), kind, key.as_slice()).await?;
         }
         if !is_staged {
             let call = InboundCall::bare(CallKind::KeepAlive(is_kept));

@@ -373,9 +373,8 @@ impl StoredKind {
             Ok(false) => {}
             Ok(true) => {
                 // Only the commit shows that the grain has expired. Its activation lasts until the stop.
-                if let Err(error) = entity.end_keep_alive().await {
-                    // Failing the sweep would cancel other purges between their commits and their stops.
-                    tracing::error!(kind = %entity.id.kind, %error, "an expired grain may be activated again");
+                if let Some(grains) = entity.kind.journal.grains.get() {
+                    grains.end_keep_alive_soon(&entity.id).await;
                 }
                 entity.stop().await;
             }

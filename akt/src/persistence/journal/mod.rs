@@ -198,6 +198,10 @@ pub(crate) trait DurableGrains: Send + Sync {
     /// Stops keeping `entity` alive, because its start hook could store it again after a deletion.
     fn end_keep_alive<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, Result<(), StoreError>>;
 
+    /// Like [`end_keep_alive`](Self::end_keep_alive), for a host of the kind. Instead of failing without a quorum, it
+    /// finishes in the background.
+    fn end_keep_alive_soon<'a>(&'a self, entity: &'a EntityId) -> BoxFuture<'a, ()>;
+
     /// Follows a step that may have set or removed the record of a grain that is kept alive.
     #[cfg(feature = "cluster")]
     fn kept_changed(&self, entity: &EntityId, is_kept: bool);
