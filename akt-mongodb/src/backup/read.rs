@@ -21,6 +21,9 @@ use crate::layout::{self, number, text};
 use crate::query::current;
 use crate::setup::Deployment;
 
+/// The layout that release 0.1 has left.
+const UNMIGRATED_LAYOUT: u64 = 1;
+
 const SNAPSHOT_TOO_OLD: i32 = 239;
 const STALE_CHUNK_HISTORY: i32 = 250;
 
@@ -36,9 +39,13 @@ pub(super) async fn run(
         has_store: store_meta.is_some(),
         has_keys: keys_meta.is_some(),
     };
+    let version = store_meta
+        .map(|meta| number(&meta, "version"))
+        .transpose()?;
+    let is_migrated = version.is_some_and(|version| version > UNMIGRATED_LAYOUT);
     let mut export = Export {
         database: &deployment.database,
-        writer: ExportWriter::create(path, scope)?,
+        writer: ExportWriter::create_of(path, scope, is_migrated)?,
         deletions: Deletions::default(),
         progress,
     };

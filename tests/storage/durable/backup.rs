@@ -132,6 +132,32 @@ async fn typed_rows_keep_every_column() {
     assert!(!unfinished.exists());
 }
 
+/// Release 0.1 refuses an export whose version is above 2.
+#[tokio::test]
+async fn only_export_of_a_migrated_store_has_a_version_that_0_1_refuses() {
+    let folder = tempfile::tempdir().unwrap();
+    let version = |file: &Path| fs::read(file).unwrap()["akt-export".len()];
+    let [migrated, custom, unmigrated, keys] =
+        ["a", "b", "c", "d"].map(|name| folder.path().join(name));
+    let [store, key_store] = ["store.db", "keys.db"].map(|name| sqlite(folder.path(), name));
+    write_sample(&store).await;
+
+    backup::export(&store, &migrated, |_| {}).await.unwrap();
+    copy_rows(&migrated, &custom).await.unwrap();
+    assert_eq!([version(&migrated), version(&custom)], [3, 3]);
+
+    let downgrade = "UPDATE akt_meta SET version = 2";
+    connect(&store).execute_batch(downgrade).unwrap();
+    backup::export(&store, &unmigrated, |_| {}).await.unwrap();
+    drop(
+        SqliteKeyStore::open(folder.path().join("keys.db"))
+            .await
+            .unwrap(),
+    );
+    backup::export(&key_store, &keys, |_| {}).await.unwrap();
+    assert_eq!([version(&unmigrated), version(&keys)], [1, 1]);
+}
+
 #[tokio::test]
 async fn mongodb_url_names_the_crate() {
     let url = "mongodb://me:secret@127.0.0.1/shop";
@@ -168,7 +194,7 @@ async fn damaged_export_imports_nothing() {
         (flipped(whole.len() - 1), "checksum"),
         (flipped(60), "checksum"),
         (flipped(0), "another format"),
-        (flipped(10), "format version 3"),
+        (flipped(11), "format version 515"),
         ([&*whole, b"\n"].concat(), "after its end"),
     ] {
         fs::write(&file, bytes).unwrap();

@@ -176,15 +176,26 @@ async fn triggers_and_sequences_continue_on_postgres() {
     check_triggers(&source, &postgres("triggers_target").await, &setup).await;
 }
 
-/// `AKT_GOLDEN=write` creates the file if it is missing.
 #[tokio::test]
 async fn imports_export_format_2() {
-    let golden = std::path::Path::new("compat/export-2.akt");
-    let [(_a, source), (_b, target)] = [sqlite(), sqlite()];
-    if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") && !golden.exists() {
+    check_import("compat/export-2.akt").await;
+}
+
+/// `AKT_GOLDEN=write` creates the file if it is missing.
+#[tokio::test]
+async fn imports_export_format_3() {
+    let golden = "compat/export-3.akt";
+    let is_missing = !std::path::Path::new(golden).exists();
+    if std::env::var("AKT_GOLDEN").is_ok_and(|mode| mode == "write") && is_missing {
+        let (_folder, source) = sqlite();
         delete_history(fill(&source, sales().tables(["items"])).await).await;
         backup::export(&source, golden, |_| {}).await.unwrap();
     }
+    check_import(golden).await;
+}
+
+async fn check_import(golden: &str) {
+    let (_folder, target) = sqlite();
     backup::import(golden, &target, |_| {}).await.unwrap();
     check_sales(&target).await;
 }

@@ -66,10 +66,22 @@ impl ExportWriter {
     /// # Panics
     /// Panics outside a tokio runtime.
     pub fn create(path: &Path, scope: ExportScope) -> Result<Self, BackupError> {
+        Self::create_of(path, scope, scope.has_store)
+    }
+
+    /// Like [`create`](Self::create), for a store that may be as release 0.1 has left it. That release imports only
+    /// the export of such a store.
+    #[doc(hidden)]
+    pub fn create_of(
+        path: &Path,
+        scope: ExportScope,
+        is_migrated: bool,
+    ) -> Result<Self, BackupError> {
         let contents = Contents {
             has_store: scope.has_store,
             has_keys: scope.has_keys,
             has_outputs: false,
+            is_migrated,
         };
         let first = contents.tables().next().ok_or(BackupError::NoStore)?;
         let path = path.to_owned();

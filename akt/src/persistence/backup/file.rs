@@ -3,7 +3,7 @@
 //! ```text
 //! file    = "akt-export" version:u16 begin rows… [tables output…] end
 //! frame   = type:u8 length:u32 payload checksum:u64
-//!   0     begin   has_store:u8 has_keys:u8
+//!   0     begin   has_store:u8 has_keys:u8 [has_tables:u8]
 //!   1–7   rows    value…                                    the type is the table's ID
 //!   8     tables  value…                                    the rows of `akt_projection_tables`
 //!   9     output  table:value count:value column:value… value…
@@ -11,7 +11,9 @@
 //! value   = 0 (null) | 1 i64 | 2 length:u32 text | 3 length:u32 bytes | 4 f64
 //! ```
 //!
-//! Numbers are little-endian. The version is 2 if the file has `tables`, and otherwise 1.
+//! Numbers are little-endian. The version is 3, which adds `has_tables`, if the source is a store of 0.2 or later.
+//! Release 0.1 would misread those rows, and refuses that version. For any other source, the version is 2 if the
+//! file has `tables`, and otherwise 1, so that 0.1 can restore a backup from before the migration.
 //!
 //! A checksum is the XXH3 of the frame's payload. Its seed is the previous checksum plus the frame's
 //! type, so a missing or misplaced frame is detected too.
@@ -32,7 +34,8 @@ use crate::persistence::store::Value;
 use crate::persistence::store::manifest::Manifest;
 
 const MAGIC: [u8; 10] = *b"akt-export";
-const VERSION: u16 = 2;
+const VERSION: u16 = 3;
+const VERSION_WITH_OUTPUTS: u16 = 2;
 const VERSION_WITHOUT_OUTPUTS: u16 = 1;
 
 const BEGIN: u8 = 0;
@@ -132,8 +135,10 @@ fn write_frames(
 ) -> io::Result<bool> {
     let mut out = BufWriter::new(output);
     out.write_all(&MAGIC)?;
-    let version = if contents.has_outputs {
+    let version = if contents.is_migrated {
         VERSION
+    } else if contents.has_outputs {
+        VERSION_WITH_OUTPUTS
     } else {
         VERSION_WITHOUT_OUTPUTS
     };
@@ -145,6 +150,11 @@ fn write_frames(
         let kind = match &item {
             Item::Begin(contents) => {
                 payload.extend([contents.has_store, contents.has_keys].map(u8::from));
+                payload.extend(
+                    contents
+                        .is_migrated
+                        .then_some(u8::from(contents.has_outputs)),
+                );
                 BEGIN
             }
             Item::Rows(table, rows) => {
@@ -270,14 +280,9 @@ pub(super) fn read_stream(
         )));
     }
     let mut payload = Vec::new();
-    let (BEGIN, &[has_store, has_keys]) = (reader.frame(&mut payload)?, &*payload) else {
-        return Err(Damaged("its header is missing"));
-    };
-    let contents = Contents {
-        has_store: has_store != 0,
-        has_keys: has_keys != 0,
-        has_outputs: version > VERSION_WITHOUT_OUTPUTS,
-    };
+    let is_header = reader.frame(&mut payload)? == BEGIN;
+    let contents = take_contents(version, &payload).filter(|_| is_header);
+    let contents = contents.ok_or(Damaged("its header is missing"))?;
     let mut item = Item::Begin(contents.check()?);
     // A target takes an item that is out of order for the end of a failed source.
     let mut is_in_outputs = false;
@@ -306,6 +311,21 @@ pub(super) fn read_stream(
         item = taken.ok_or(Damaged("a row is malformed"))?;
     }
     Ok(())
+}
+
+fn take_contents(version: u16, header: &[u8]) -> Option<Contents> {
+    let is_migrated = version > VERSION_WITH_OUTPUTS;
+    let (has_store, has_keys, has_outputs) = match (header, is_migrated) {
+        (&[store, keys], false) => (store, keys, version == VERSION_WITH_OUTPUTS),
+        (&[store, keys, outputs], true) => (store, keys, outputs != 0),
+        _ => return None,
+    };
+    Some(Contents {
+        has_store: has_store != 0,
+        has_keys: has_keys != 0,
+        has_outputs,
+        is_migrated,
+    })
 }
 
 fn take_rows(table: &Table, mut input: &[u8]) -> Option<Vec<Row>> {

@@ -30,6 +30,8 @@ pub(in crate::persistence) struct Contents {
     pub(in crate::persistence) has_keys: bool,
     /// The tables of projections.
     pub(in crate::persistence) has_outputs: bool,
+    /// The store may have rows that release 0.1 would misread.
+    pub(in crate::persistence) is_migrated: bool,
 }
 
 impl Contents {
@@ -169,16 +171,19 @@ impl Table {
     }
 }
 
+/// The version of the tables that release 0.1 has left. Version 3 has the same tables, so a backup can precede the
+/// migration.
+#[cfg(any(feature = "sqlite", feature = "postgres"))]
+pub(in crate::persistence) const UNMIGRATED_VERSION: i64 = 2;
+
 /// Fails unless this release knows all tables and columns of a source.
 #[cfg(any(feature = "sqlite", feature = "postgres"))]
 pub(in crate::persistence) fn check_schema(
     schema: &Schema,
     installed: Installed,
 ) -> Result<(), BackupError> {
-    // Version 3 has the same tables, so a backup can precede the migration.
-    const OLDEST_VERSION: i64 = 2;
     let latest = schema.latest();
-    let remedy = if installed.version < OLDEST_VERSION {
+    let remedy = if installed.version < UNMIGRATED_VERSION {
         "an earlier release; start a node on it first"
     } else if installed.version > latest.version || installed.revision > latest.revision {
         "a later release, so a copy could be incomplete; upgrade akt"

@@ -19,7 +19,8 @@ use crate::actor::StoreError;
 use crate::persistence::backends::schema::Installed;
 use crate::persistence::backup::BackupError;
 use crate::persistence::backup::tables::{
-    Batch, Contents, Item, Row, Table, TableId, Type, check_keys_version, check_schema,
+    Batch, Contents, Item, Row, Table, TableId, Type, UNMIGRATED_VERSION, check_keys_version,
+    check_schema,
 };
 use crate::persistence::store::Value;
 
@@ -96,6 +97,7 @@ pub(in crate::persistence) async fn read(
         has_store: store.version > 0,
         has_keys: keys.version > 0,
         has_outputs: false,
+        is_migrated: store.version > UNMIGRATED_VERSION,
     };
     if contents.check()?.has_store {
         check_schema(&SCHEMA, store)?;

@@ -12,7 +12,8 @@ use super::{SCHEMA, SqliteStore, commit_failed, connect, failed, outputs, url};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::backup::BackupError;
 use crate::persistence::backup::tables::{
-    Batch, Contents, Item, Row, Table, TableId, Type, check_keys_version, check_schema,
+    Batch, Contents, Item, Row, Table, TableId, Type, UNMIGRATED_VERSION, check_keys_version,
+    check_schema,
 };
 use crate::persistence::store::Value;
 
@@ -48,6 +49,7 @@ pub(in crate::persistence) fn read(
         has_store: store.version > 0,
         has_keys: keys.version > 0,
         has_outputs: !manifests.is_empty(),
+        is_migrated: store.version > UNMIGRATED_VERSION,
     };
     if contents.check()?.has_store {
         check_schema(&SCHEMA, store)?;
