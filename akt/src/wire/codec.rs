@@ -483,6 +483,8 @@ pub(super) fn validator(bytes: &[u8]) -> Validator<ArchiveValidator<'_>, SharedV
 }
 
 fn decode_aligned<T: Schema>(bytes: &[u8]) -> Result<T, DecodeError> {
+    // Naming `take` makes the compiler reject a list of zero-sized elements.
+    let _: fn(&mut NamedReader<'_>) -> Result<T, NamedError> = T::take;
     let mut validator = validator(bytes);
     access_with_context::<T::Archived, _, WireFailure>(bytes, &mut validator)
         .and_then(|archived| deserialize_using::<T, Pool, WireFailure>(archived, &mut Pool::new()))

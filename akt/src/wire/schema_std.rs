@@ -359,6 +359,8 @@ ranges! {
 }
 
 /// Rejects zero-sized list elements; see the module docs.
+///
+/// Only `take` may assert this. A list that a codec writes is described and visited too, but only the codec reads it.
 pub(super) const fn assert_sized<T>() {
     assert!(
         size_of::<T>() > 0,
@@ -370,7 +372,6 @@ impl<T: Schema> Schema for Vec<T> {
     const IS_FLAT: bool = T::IS_FLAT;
 
     fn describe(schema: &mut SchemaWriter) {
-        const { assert_sized::<T>() };
         schema.generic("list");
         schema.visit::<T>();
         schema.end();
@@ -381,13 +382,13 @@ impl<T: Schema> Schema for Vec<T> {
     }
 
     fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+        const { assert_sized::<T>() };
         T::take_all(input)
     }
 }
 
 impl<T: Schema> Schema for Box<[T]> {
     fn describe(schema: &mut SchemaWriter) {
-        const { assert_sized::<T>() };
         schema.generic("boxed list");
         schema.visit::<T>();
         schema.end();
@@ -398,13 +399,13 @@ impl<T: Schema> Schema for Box<[T]> {
     }
 
     fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+        const { assert_sized::<T>() };
         T::take_all(input).map(Vec::into_boxed_slice)
     }
 }
 
 impl<T: Schema> Schema for VecDeque<T> {
     fn describe(schema: &mut SchemaWriter) {
-        const { assert_sized::<T>() };
         schema.generic("list");
         schema.visit::<T>();
         schema.end();
@@ -415,6 +416,7 @@ impl<T: Schema> Schema for VecDeque<T> {
     }
 
     fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+        const { assert_sized::<T>() };
         T::take_all(input).map(Into::into)
     }
 }

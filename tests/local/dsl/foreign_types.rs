@@ -177,6 +177,28 @@ fn json_value_needs_no_codec_attribute() {
 }
 
 #[test]
+fn codec_writes_lists_of_zero_sized_elements() {
+    #[message]
+    #[derive(Debug, PartialEq)]
+    struct Fields {
+        #[message(codec = json)]
+        plain: Vec<()>,
+        #[message(codec = json)]
+        adapted: Vec<(usize, VecDeque<()>)>,
+    }
+
+    #[message(codec = json)]
+    #[derive(Debug, PartialEq, serde::Serialize, serde::Deserialize)]
+    struct Whole(Box<[()]>);
+
+    round_trip(&Fields {
+        plain: vec![(); 2],
+        adapted: vec![(1, VecDeque::from([()]))],
+    });
+    round_trip(&Whole(Box::new([(); 3])));
+}
+
+#[test]
 fn own_types_may_have_foreign_names() {
     #[message]
     #[derive(Debug, PartialEq)]

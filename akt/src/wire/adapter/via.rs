@@ -261,7 +261,6 @@ where
 
 impl<K: Schema, V: Schema> Schema for Entries<K, V> {
     fn describe(schema: &mut SchemaWriter) {
-        const { crate::wire::schema_std::assert_sized::<(K, V)>() };
         schema.generic("listed map");
         schema.visit::<K>();
         schema.visit::<V>();
@@ -273,6 +272,7 @@ impl<K: Schema, V: Schema> Schema for Entries<K, V> {
     }
 
     fn take(input: &mut NamedReader<'_>) -> Result<Self, NamedError> {
+        const { crate::wire::schema_std::assert_sized::<(K, V)>() };
         input.map().map(Self)
     }
 }
