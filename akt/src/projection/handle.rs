@@ -387,7 +387,8 @@ impl ProjectionHandle {
         for (name, offsets) in &starts {
             seek::reach_start(&*store, name, generation, offsets).await?;
         }
-        root.apply(&*store, Command::Resume).await
+        // A pause that overlaps this call has also paused the parts.
+        Box::pin(root.send(Command::Resume)).await
     }
 
     /// Begins a build that starts at `time`. The pause keeps the runners from repeating the caller's
