@@ -12,7 +12,7 @@ use axum::body::Body;
 use axum::extract::{ConnectInfo, Request};
 use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, CONNECTION, CONTENT_LENGTH, UPGRADE};
 use axum::http::request::Parts;
-use axum::http::{Method, StatusCode};
+use axum::http::{HeaderValue, Method, StatusCode};
 use axum::middleware::{Next, from_fn};
 use axum::response::{IntoResponse, Response};
 use hyper::service::Service as _;
@@ -104,6 +104,10 @@ pub(super) fn record_handshake(
     request.method = original.method().clone();
     request.headers = original.headers().clone();
     request.headers.remove(CONTENT_LENGTH);
+    // Any other request ends before its connection, which keeps the buffer anyway.
+    if is_socket {
+        detach(&mut request);
+    }
     request.extensions.insert(Probe);
     if let Some(&peer) = original.extensions().get::<ConnectInfo<SocketAddr>>() {
         request.extensions.insert(peer);
@@ -112,6 +116,19 @@ pub(super) fn record_handshake(
     original
         .extensions_mut()
         .insert(Arc::new(Handshake { app, request }));
+}
+
+/// Copies the URI and the headers, which would otherwise keep the server's whole read buffer allocated.
+pub(super) fn detach(request: &mut Parts) {
+    if let Ok(uri) = request.uri.to_string().parse() {
+        request.uri = uri;
+    }
+    for value in request.headers.values_mut() {
+        if let Ok(mut copy) = HeaderValue::from_bytes(value.as_bytes()) {
+            copy.set_sensitive(value.is_sensitive());
+            *value = copy;
+        }
+    }
 }
 
 impl Handshake {
@@ -144,7 +161,7 @@ impl Handshake {
 
 /// The header that a socket's first message has supplied, as opposed to one that a middleware has set.
 #[derive(Clone)]
-pub(super) struct HelloAuthorization(pub(super) axum::http::HeaderValue);
+pub(super) struct HelloAuthorization(pub(super) HeaderValue);
 
 pub(super) fn can_probe(api: &Api, opened: &Parts) -> bool {
     Handshake::of(api, opened).is_some()

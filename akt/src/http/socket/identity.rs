@@ -28,7 +28,7 @@ impl Identity {
         mut request: Box<Parts>,
         authorization: Option<String>,
     ) -> Result<Self, Close> {
-        detach(&mut request);
+        middleware::detach(&mut request);
         if let Some(text) = authorization {
             let mut value = HeaderValue::try_from(text).map_err(|_| Close::UNAUTHENTICATED)?;
             value.set_sensitive(true);
@@ -102,18 +102,5 @@ pub(super) fn close_for(problem: &Problem) -> Close {
         Close::TRY_LATER
     } else {
         Close::UNAUTHENTICATED
-    }
-}
-
-/// Copies the URI and the headers, which would otherwise keep the server's whole read buffer allocated.
-fn detach(request: &mut Parts) {
-    if let Ok(uri) = request.uri.to_string().parse() {
-        request.uri = uri;
-    }
-    for value in request.headers.values_mut() {
-        if let Ok(mut copy) = HeaderValue::from_bytes(value.as_bytes()) {
-            copy.set_sensitive(value.is_sensitive());
-            *value = copy;
-        }
     }
 }
