@@ -46,6 +46,14 @@ impl<
 impl ::akt::__private::Schema for Note {
     fn describe(__schema: &mut ::akt::__private::SchemaWriter) {
         ::akt::__private::describe_coded::<Self>(__schema);
+        __schema
+            .annotate_coded_part(
+                ::akt::__private::describe_if_wire!(
+                    < usize as ::akt::__private::StandIn < ::akt::__private::Leaf < {
+                    ::akt::__private::is_foreign!(usize) } >, {
+                    ::akt::__private::is_foreign!(usize) } > > ::Sent
+                ),
+            );
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         ::akt::__private::put_coded(self, __out);
@@ -126,6 +134,7 @@ where
 {
     fn describe(__schema: &mut ::akt::__private::SchemaWriter) {
         ::akt::__private::describe_coded::<Self>(__schema);
+        __schema.annotate_coded_part(::akt::__private::describe_if_wire!(T));
     }
     fn put(&self, __out: &mut ::akt::__private::NamedWriter<'_>) {
         ::akt::__private::put_coded(self, __out);
