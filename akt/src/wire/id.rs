@@ -38,7 +38,7 @@ pub const fn stable_id(name: &str) -> u64 {
 pub struct KindId(pub(crate) u64);
 
 impl KindId {
-    #[cfg(feature = "remote")]
+    #[cfg(any(feature = "persistence", feature = "remote"))]
     pub(crate) const fn of(name: &str) -> Self {
         Self(stable_id(name))
     }
