@@ -1,18 +1,32 @@
 # shellcheck shell=bash
-# The tests that `.ci/run` leaves to `.ci/full long`, so that it stays well within an hour on two cores.
+# The tests that `.ci/run` leaves to `.ci/full long`, because it must fit an hour on two cores.
 
 # These need no server. `.ci/run` still opens the SQLite store of each release.
 LONG_TESTS=(
-  ::sqlite_imports::
+  ::sqlite_imports:: compat::in_flight::first_sweep_deletes
+  admin::stuck::operator_ends
+  cluster::migrated_types::
   datacenter::homes::burst_of_calls durable::gate::tells_to_a_stuck_actor
-  durable::busy_nodes:: durable::hang_ups:: durable::overload::spike
+  deploy::killed_node_rejoins deploy::overlapping_joins deploy::paused_node_discards
+  deploy::smaller_side_of_a_partition deploy::soak:: deploy::unanswered_join
+  durable::busy_nodes:: durable::hang_ups::
+  durable::fresh_reads::forgotten_node_that_alone durable::fresh_reads::histories_are_linearizable_under_other_faults
+  durable::fresh_reads::reads_do_not_use_the_store durable::fresh_reads::second_cluster_waits
+  durable::identity::each_thing_against_each_change_ durable::identity::each_thing_that_needs_a_cluster
+  durable::isolation::table::admission durable::isolation::table::bulk_job durable::isolation::table::reminder_passes
+  durable::lost_keys::pending_send_outlasts
   durable::model::sqlite_matches_the_model
+  durable::overload::backlog_of_new_grains durable::overload::cold_restart durable::overload::spike
   durable::processes::sqlite_loses_nothing_to_kills saga::processes::sqlite_transfers
+  durable::task_isolation::rolling_restart_counts
   grain::eviction::memory::
   remote::processes::faults_cause_no_duplicates
+  simulation::consistency::checker_rejects_a_ simulation::control::rolling_voter_restart
   simulation::crashes::restarted_node_joins simulation::liveness::every_key_replies
+  simulation::disk::voter_that_cannot_install simulation::partial_faults::waiting_callers
   simulation::references::each_cell_matches_the_manual
   simulation::processes::five_processes_are_linearizable
+  simulation::residents::host_that_has_not_read simulation::residents::kept_grains_cost_no_writes
   simulation::start_hooks::one_of_each_after_lost_leases simulation::start_hooks::one_of_each_after_moves
   simulation::stores::members_join_and_restart_while
   simulation::stores::only_seed_restarts simulation::stores::partition_and_restarts
