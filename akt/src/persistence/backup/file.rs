@@ -280,9 +280,10 @@ pub(super) fn read_stream(
         )));
     }
     let mut payload = Vec::new();
-    let is_header = reader.frame(&mut payload)? == BEGIN;
-    let contents = take_contents(version, &payload).filter(|_| is_header);
-    let contents = contents.ok_or(Damaged("its header is missing"))?;
+    let kind = reader.frame(&mut payload)?;
+    let (BEGIN, Some(contents)) = (kind, take_contents(version, &payload)) else {
+        return Err(Damaged("its header is missing"));
+    };
     let mut item = Item::Begin(contents.check()?);
     // A target takes an item that is out of order for the end of a failed source.
     let mut is_in_outputs = false;
