@@ -1,9 +1,13 @@
 //! A store that goes back in time while a batch is running.
 
+use std::path::Path;
+
 use akt::persistence::StoreSource;
 use akt::persistence::store::StoreFuture;
 use akt_tests::support::Warnings;
 use akt_tests::wrapper::{Hooks, Wrapper};
+use rusqlite::backup::Progress;
+use rusqlite::{Connection, MAIN_DB};
 use tokio::sync::{Notify, watch};
 
 use crate::projection::fixtures::*;
@@ -214,5 +218,79 @@ async fn handler_that_spans_only_a_backup_is_not_repeated() {
     for write in [LostWrite::Grain, LostWrite::Offset, LostWrite::Record] {
         let runs = slow_handler_runs(write, false, Duration::ZERO).await;
         assert_eq!(runs, 1, "{write:?}");
+    }
+}
+
+/// What happens to an SQLite file while a handler runs.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum FileChange {
+    Backup,
+    Restore,
+    /// The backup is from `VACUUM INTO`, which moves the tables to other pages.
+    RestoreOfCompactedCopy,
+    NewTable,
+    /// In every run of the handler.
+    RecreatedTable,
+}
+
+impl FileChange {
+    fn is_restore(self) -> bool {
+        matches!(self, Self::Restore | Self::RestoreOfCompactedCopy)
+    }
+}
+
+/// Inserts a row, which stands for a write by another node: the projection's node cannot see its loss.
+fn insert_during(change: FileChange, folder: &Path, is_first_run: bool) -> rusqlite::Result<()> {
+    let mut db = Connection::open(folder.join("store.db"))?;
+    let copy = folder.join("copy.db");
+    match change {
+        FileChange::RecreatedTable => {
+            db.execute_batch("DROP TABLE effects; CREATE TABLE effects (id INT)")?;
+        }
+        _ if !is_first_run => {}
+        FileChange::Backup | FileChange::Restore => db.backup(MAIN_DB, &copy, None)?,
+        FileChange::RestoreOfCompactedCopy => {
+            db.execute("VACUUM INTO ?", [copy.to_str()])?;
+        }
+        FileChange::NewTable => db.execute_batch("CREATE TABLE other (id INT)")?,
+    }
+
+    db.execute_batch("INSERT INTO effects VALUES (1)")?;
+    if is_first_run && change.is_restore() {
+        db.restore(MAIN_DB, &copy, None::<fn(Progress)>)?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn handler_on_sqlite_is_repeated_only_if_it_spans_a_restore() {
+    use FileChange::*;
+    for change in [
+        Backup,
+        Restore,
+        RestoreOfCompactedCopy,
+        NewTable,
+        RecreatedTable,
+    ] {
+        let (folder, url) = sqlite();
+        let runs = Arc::new(AtomicU64::new(0));
+        let counter = Arc::clone(&runs);
+        let path = folder.path().to_owned();
+        let projection = Projection::new("p", accounts(), move |_, _| {
+            let is_first_run = counter.fetch_add(1, SeqCst) == 0;
+            let path = path.clone();
+            let insert = move || insert_during(change, &path, is_first_run);
+            async move { Ok(tokio::task::spawn_blocking(insert).await??) }
+        });
+        let projection = projection.setup_sql(["CREATE TABLE effects (id INT)"]);
+        let (node, projection) = start(url, projection).await;
+        deposit(&node, "a", [1]).await;
+        caught_up(&projection).await;
+
+        let projections = node.projections();
+        let rows = projections.query("SELECT DISTINCT id FROM effects", ());
+        assert_eq!(rows.await.unwrap().len(), 1, "{change:?}");
+        assert_eq!(runs.load(SeqCst) > 1, change.is_restore(), "{change:?}");
+        node.shutdown().await;
     }
 }

@@ -13,6 +13,13 @@ pub struct StoreProfile {
     pub(crate) changes: Option<watch::Receiver<()>>,
     /// The store's connections, which a key store of the same database may share.
     pub(crate) connections: Option<Arc<dyn Any + Send + Sync>>,
+    /// Set by a store whose timeline does not change with every loss, so that projections also check
+    /// as they do on a store without one.
+    #[cfg_attr(
+        not(feature = "cluster"),
+        allow(dead_code, reason = "only projections read it")
+    )]
+    pub(crate) timeline_can_miss_a_loss: bool,
 }
 
 impl StoreProfile {
@@ -23,6 +30,7 @@ impl StoreProfile {
             is_remote: false,
             changes: None,
             connections: None,
+            timeline_can_miss_a_loss: false,
         }
     }
 

@@ -6,9 +6,9 @@
 //! The store can also keep an event, but lose what its handler wrote through a grain on any node. So the
 //! commit requires the timeline on which the handlers began.
 //!
-//! On a store without timelines, the commit requires the runner's previous write instead: the record's
-//! version, and an offset that its last commit has moved. A backup from before that write fails the
-//! condition. A later backup differs only in rows that others have written, so the events and this
+//! If the store has no timeline, or one that can miss a loss, the commit also requires the runner's previous
+//! write: the record's version, and an offset that its last commit has moved. A backup from before that write
+//! fails the condition. A later backup differs only in rows that others have written, so the events and this
 //! node's latest writes to entities are checked after the commit.
 //!
 //! What a handler has done with a lost event cannot be undone, so it is reported. A failover first shows
@@ -28,7 +28,7 @@ use crate::projection::page::position;
 use crate::projection::record::Record;
 use crate::projection::rewind::{Mark, events_at};
 
-/// What a runner knows in place of a timeline, if its store has none.
+/// What a runner knows in place of a timeline, if its store has no complete one.
 #[derive(Default)]
 pub(super) struct Losses {
     /// A slice whose offset this runner's last commit has moved.
@@ -81,18 +81,23 @@ impl Runner {
         Ok(())
     }
 
-    /// Counts the signs that a store without timelines has gone back.
+    /// Returns `true` if the timeline changes with every loss, so that no other check is needed.
+    fn has_complete_timeline(&self) -> bool {
+        self.timeline.is_some() && !self.store.profile().timeline_can_miss_a_loss
+    }
+
+    /// Counts the signs that a store without a complete timeline has gone back.
     fn known_losses(&self) -> u32 {
-        if self.timeline.is_some() {
+        if self.has_complete_timeline() {
             return 0;
         }
         let restores = Journal::of(self.cluster.system()).restores();
         restores.wrapping_add(self.losses.setbacks)
     }
 
-    /// Returns `true` if a store without timelines turns out to have lost writes since this step began.
+    /// Returns `true` if a store without a complete timeline turns out to have lost writes since this step began.
     async fn has_lost_writes(&self) -> Result<bool, StoreError> {
-        if self.timeline.is_some() {
+        if self.has_complete_timeline() {
             return Ok(false);
         }
         let system = self.cluster.system();
@@ -104,7 +109,7 @@ impl Runner {
     /// Adds an empty range that makes the commit of `ranges` conflict if the store has lost the previous one.
     pub(super) fn require_last_commit(&self, ranges: &mut Vec<SliceRange>) {
         // If this node has given the slice away since, the record's version is the later write.
-        if self.timeline.is_none()
+        if !self.has_complete_timeline()
             && let Some(slice) = self.losses.last_advanced
             && self.may_handle(slice)
             && ranges.iter().all(|range| range.slice != slice)
@@ -238,7 +243,7 @@ impl Runner {
         batch: &[Handled],
         cuts: &[Cut],
     ) -> Result<(), BoxError> {
-        if self.timeline.is_some() {
+        if self.has_complete_timeline() {
             return Ok(());
         }
         let repeats_all = is_repeatable(batch, cuts) && self.has_lost_writes().await?;

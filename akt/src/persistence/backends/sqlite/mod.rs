@@ -14,6 +14,7 @@ mod queries;
 mod read_only;
 pub(in crate::persistence) mod rename;
 mod secondary;
+mod timeline;
 mod url;
 
 use std::path::{Path, PathBuf};
@@ -24,6 +25,7 @@ use rusqlite::{Connection, ErrorCode, Transaction, TransactionBehavior};
 use tokio::sync::Mutex;
 
 use self::open_file::OpenFile;
+use self::timeline::Timeline;
 use super::schema::{Schema, Script};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::dispatch::task;
@@ -64,6 +66,7 @@ pub struct SqliteStore {
     reader: Arc<Mutex<Connection>>,
     /// For users' queries, which must not delay recovery.
     tables: Arc<Mutex<Connection>>,
+    timeline: Arc<Timeline>,
 }
 
 impl SqliteStore {
@@ -114,6 +117,7 @@ impl SqliteStore {
             })),
             reader: reader().map_err(failed)?,
             tables: reader().map_err(failed)?,
+            timeline: Arc::default(),
         })
     }
 
@@ -269,7 +273,10 @@ impl Store for SqliteStore {
     }
 
     fn profile(&self) -> StoreProfile {
-        StoreProfile::embedded()
+        StoreProfile {
+            timeline_can_miss_a_loss: true,
+            ..StoreProfile::embedded()
+        }
     }
 
     fn warnings(&self) -> Vec<String> {

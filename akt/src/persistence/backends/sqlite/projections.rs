@@ -1,17 +1,19 @@
 //! The embedded store's offsets, and the statements of projections.
 
+use std::sync::Arc;
+
 use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ErrorCode, OptionalExtension, Result, Row};
 
 use super::queries::{bytes, number};
 use super::{SqliteStore, blocking, commit_failed, failed};
 use crate::persistence::records::format::rejected;
-use crate::persistence::store::projections::SELECT_HISTORIES;
+use crate::persistence::store::projections::{SELECT_HISTORIES, TIMELINE_CHANGED};
 use crate::persistence::store::sql_guard::{self, Dialect};
 use crate::persistence::store::{
     ERASURE_RECORD, EntityHistory, History, Positions, ProjectionChange, ProjectionStore,
     ProjectionWrite, SLICES, SaveOutcome, Statement, StoreFuture, StoredProjection, Value, int,
-    positions,
+    positions, unavailable,
 };
 
 impl ProjectionStore for SqliteStore {
@@ -23,23 +25,36 @@ impl ProjectionStore for SqliteStore {
 
     fn load<'a>(&'a self, name: Option<&'a str>) -> StoreFuture<'a, Vec<StoredProjection>> {
         let name = name.map(str::to_owned);
-        self.read(move |db| load(&*db.unchecked_transaction()?, name.as_deref()))
+        let timeline = Arc::clone(&self.timeline);
+        self.read(move |db| {
+            let snapshot = db.unchecked_transaction()?;
+            // A runner reloads while it waits for a slow handler. That tells apart the restores and the
+            // changes of the schema that happen meanwhile.
+            timeline.observe(&snapshot)?;
+            load(&snapshot, name.as_deref())
+        })
     }
 
     fn timeline(&self) -> StoreFuture<'_, Option<u64>> {
-        Box::pin(async { Ok(None) })
+        let timeline = Arc::clone(&self.timeline);
+        self.read(move |db| timeline.observe(&db.unchecked_transaction()?).map(Some))
     }
 
     fn save_on_timeline(
         &self,
         write: ProjectionWrite,
-        _: Option<u64>,
+        required: Option<u64>,
     ) -> StoreFuture<'_, SaveOutcome> {
+        let timeline = Arc::clone(&self.timeline);
         blocking(&self.writer, move |writer| {
             if let Some(refused) = sql_guard::find_refused(&write.statements, Dialect::Sqlite) {
                 return Ok(refused);
             }
             let transaction = writer.begin()?;
+            let current = timeline.observe(&transaction).map_err(failed)?;
+            if required.is_some_and(|required| required != current) {
+                return Err(unavailable(TIMELINE_CHANGED));
+            }
             let outcome = save(&transaction, &write).map_err(failed)?;
             if outcome != SaveOutcome::Committed {
                 return Ok(outcome);
