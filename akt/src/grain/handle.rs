@@ -449,7 +449,8 @@ impl GrainsBuilder {
     }
 
     /// Opens the store if a kind is durable, and checks that its other hosts use the same one
-    /// and that its types match the stored data. Then prepares its indexes.
+    /// and that its types match the stored data. Then prepares its indexes, and waits until grains can
+    /// move to this node without stalling.
     #[cfg(feature = "persistence")]
     pub(crate) async fn check_store(&self) -> Result<(), crate::actor::StoreError> {
         let kinds: Vec<_> = self
@@ -463,7 +464,16 @@ impl GrainsBuilder {
         let start = super::durable::hosts::StartCheck::begin(self.system());
         self.monitor_hosts();
         start.finish(self.system()).await?;
-        super::durable::index::build_before_start(self.system(), &self.kinds).await
+        super::durable::index::build_before_start(self.system(), &self.kinds).await?;
+
+        // This comes last, because the time of the other steps counts toward it.
+        let ordinary: Vec<_> = self
+            .kinds
+            .iter()
+            .filter(|kind| kind.vtable.is_durable && !kind.is_strict())
+            .map(|kind| kind.name().kind_id())
+            .collect();
+        super::durable::hosts::wait_before_hosting(&self.cluster, &ordinary).await
     }
 
     #[cfg(feature = "persistence")]

@@ -1,10 +1,14 @@
 //! Durable grains in a simulated cluster.
 
+use std::time::Duration;
+
 use akt::Node;
 use akt::persistence::StoreErrorKind;
 use akt::persistence::store::InspectableStore;
 use akt::prelude::*;
 use akt::testkit::sim::Simulation;
+use futures_util::future::join_all;
+use tokio::time::Instant;
 
 use crate::simulation::{SECOND, seed};
 
@@ -125,4 +129,86 @@ fn keys_hold_during_a_rolling_restart() {
     let usage = sim.run_on(0, |_| async move { store.usage().await.unwrap() });
     let gauges = usage.iter().find(|usage| usage.kind == "Gauge").unwrap();
     assert_eq!(gauges.records, GAUGES * (2 * rounds + 1));
+}
+
+/// Starts the first three machines, and lets each read the others' records in the list of hosts.
+fn start_three(sim: &mut Simulation) {
+    (0..3).for_each(|node| sim.start(node));
+    sim.run_until("three nodes have joined", |sim| {
+        (0..3).all(|node| sim.node(node).is_some())
+    });
+    sim.run_for(3 * SECOND);
+}
+
+/// Starts `joiner`, and returns `true` if its start went on for long after it had become a member.
+fn waits_before_hosting(sim: &mut Simulation, joiner: usize) -> bool {
+    let addr = sim.addr(joiner);
+    sim.start(joiner);
+    sim.run_until("it is a member", |sim| {
+        let members = sim.node(0).unwrap().cluster().members();
+        members.iter().any(|member| member.node.addr == addr)
+    });
+    let joined = sim.elapsed();
+    sim.run_until("it has started", |sim| sim.node(joiner).is_some());
+    sim.elapsed() - joined > SECOND * 3 / 2
+}
+
+/// Calls enough gauges for some to move to any new node, and returns how long the slowest call took.
+async fn longest_call(node: Node, duration: Duration) -> Duration {
+    let end = Instant::now() + duration;
+    let callers = (0..40).map(|key| {
+        let gauge = node.grain::<Gauge>(key);
+        async move {
+            let mut ticks = tokio::time::interval(SECOND / 4);
+            let mut longest = Duration::ZERO;
+            while ticks.tick().await < end {
+                let began = Instant::now();
+                gauge.add(2).await.unwrap();
+                longest = longest.max(began.elapsed());
+            }
+            longest
+        }
+    });
+    join_all(callers).await.into_iter().max().unwrap()
+}
+
+#[test]
+fn join_stalls_no_grain_and_waits_only_beside_a_lost_host() {
+    type Event = fn(&mut Simulation);
+    let cases: [(&str, Event, usize, bool); 5] = [
+        ("no loss", |_| (), 3, false),
+        ("shutdown", |sim| sim.shutdown(2), 3, false),
+        ("kill", |sim| sim.kill(2), 3, true),
+        ("crash", |sim| sim.crash(2), 3, true),
+        ("kill, same address", |sim| sim.kill(2), 2, false),
+    ];
+    for (case, event, joiner, must_wait) in cases {
+        let mut sim = Simulation::new(seed(), 4, |_, node| node.grain::<Gauge>());
+        start_three(&mut sim);
+        event(&mut sim);
+        sim.run_for(12 * SECOND);
+
+        let calls = sim.spawn(0, |node| longest_call(node, 8 * SECOND));
+        let has_waited = waits_before_hosting(&mut sim, joiner);
+        assert!(!calls.is_finished(), "{case}");
+        let longest = sim.join(calls).unwrap();
+        assert!(longest < SECOND, "{case}: {longest:?}");
+        assert_eq!(has_waited, must_wait, "{case}");
+    }
+}
+
+#[test]
+fn join_after_a_crash_does_not_wait_for_strict_kinds_or_those_that_no_member_serves() {
+    const STRICT_HOST: usize = 3;
+    const ONLY_HOST: usize = 4;
+    let mut sim = Simulation::new(seed(), 5, |index, node| match index {
+        2 | ONLY_HOST => node.grain::<Meter>().grain::<Gauge>(),
+        _ => node.grain::<Meter>(),
+    });
+    start_three(&mut sim);
+    sim.kill(2);
+    sim.run_for(10 * SECOND);
+    for joiner in [STRICT_HOST, ONLY_HOST] {
+        assert!(!waits_before_hosting(&mut sim, joiner), "{joiner}");
+    }
 }

@@ -319,6 +319,15 @@ impl Sharing {
         }
     }
 
+    /// Returns when every other host has had time to read of this node, or `None` unless this node is listed.
+    #[cfg(feature = "cluster")]
+    pub(crate) fn known_from(&self) -> Option<Instant> {
+        match &*self.state.read() {
+            State::Listed(listed) => Some(listed.known_from),
+            State::Off | State::Unlisted => None,
+        }
+    }
+
     /// Returns `true` if each node that could run one of this node's grains asks for its promise.
     fn is_known(&self) -> bool {
         let now = time::now();

@@ -13,6 +13,7 @@
 
 pub(crate) mod backfills;
 mod exclusion;
+mod joining;
 mod lease;
 mod list;
 mod monitor;
@@ -29,6 +30,7 @@ use tokio::sync::watch;
 pub(crate) use self::exclusion::ExclusiveStore;
 use self::exclusion::Rival;
 pub(in crate::grain) use self::exclusion::StartCheck;
+pub(in crate::grain) use self::joining::wait_before_hosting;
 use self::list::{HostRecord, HostedSchema};
 use self::monitor::Monitor;
 use self::promises::Ledger;
@@ -43,7 +45,7 @@ use crate::persistence::data::schema::RunningSchema;
 use crate::persistence::journal::Journal;
 use crate::persistence::journal::sharing::Pace;
 use crate::persistence::store::bounded;
-use crate::remote::Remote;
+use crate::remote::{NodeId, Remote};
 use crate::system::{ActorSystem, Phase};
 use crate::wire::KindId;
 
@@ -86,6 +88,8 @@ struct Findings {
     conflicts: Vec<Conflict>,
     /// The host with the highest standing, while this node's start may be refused.
     rival: Option<Rival>,
+    /// The listed hosts that could activate one of this node's grains. `None` stands for one that does not listen.
+    rival_nodes: Vec<Option<NodeId>>,
     /// The end of the last lease that this node must wait for.
     lease_end: Option<Instant>,
     /// Has an entry for each of this node's durable kinds that has a home.

@@ -447,6 +447,7 @@ impl Monitor {
             shared: Vec::new(),
             conflicts: Vec::new(),
             rival: self.rival(now),
+            rival_nodes: self.rival_hosts().map(|it| it.host.node_id()).collect(),
             lease_end: self.rival_lease_end(),
             with_home: self.hosts_of_kinds_with_home(),
         };
