@@ -14,4 +14,11 @@ pub struct Basket {
     total: u32,
 }
 
+#[derive(serde::Serialize)]
+#[message]
+pub struct Session {
+    #[redact]
+    token: String,
+}
+
 fn main() {}

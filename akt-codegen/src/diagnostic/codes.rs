@@ -262,8 +262,8 @@ codes! {
         "The derive ignores the attribute, so new values would get another default than older ones \
          that lack the field. Implement `Default` by hand, or add `only_if_missing` if that is intended."
     SERDE_BYPASSED "AKT0095" "a declaration would not apply to all input"
-        "akt gives serde the former names of `#[rename_from]` and the `check`, so serde's derives must stand below \
-         `#[message]`. A `try_from` whose source type borrows needs a `check` that states its rule."
+        "akt gives serde the former names of `#[rename_from]` and the `check`, and notices where it writes a `#[redact]` \
+         field, so serde's derives must stand below `#[message]`. A `try_from` whose source type borrows needs a `check` that states its rule."
     DURABLE_SHAPE "AKT0100" "state cannot be stored"
         "A durable actor must be a struct, and its stored fields must be valid in a message. Mark \
          other fields `#[transient]`."

@@ -206,6 +206,12 @@ impl Message {
         self.fields().iter().any(|field| field.is_hidden())
     }
 
+    /// Returns a field with `#[redact]` that a derived `Serialize` may write.
+    pub(crate) fn serialized_redacted_field(&self) -> Option<&Field> {
+        let mut fields = self.fields().into_iter();
+        fields.find(|field| field.is_redacted && !field.serde.is_never_served)
+    }
+
     /// Returns an option of the type itself, and not of a field or variant.
     pub(crate) fn serde_option(&self, key: &str) -> Option<&SerdeOption> {
         let mut options = self.serde.iter();

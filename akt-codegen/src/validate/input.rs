@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Code, Diagnostics, source};
 use crate::model::message::{Field, FieldDefault, Message, Shape};
-use crate::model::serde::{DERIVES_DESERIALIZE, PRESUMED};
+use crate::model::serde::{DERIVES_DESERIALIZE, DERIVES_SERIALIZE, PRESUMED};
 
 /// The usual ways to write the value that `Default` gives.
 const EMPTY_VALUES: [&str; 6] = ["0", "0.0", "false", "\"\"", "None", "vec![]"];
@@ -89,6 +89,17 @@ pub(crate) fn with_derive_above(model: &Message, diagnostics: &mut Diagnostics) 
             &Code::SERDE_BYPASSED,
             check,
             format!("serde would not run the check of `{ident}`"),
+            "move `#[message]` above the derives",
+        );
+    }
+
+    let derive = model.serde_option(DERIVES_SERIALIZE);
+    let may_serialize_above = derive.is_none_or(|derive| derive.value == PRESUMED);
+    if may_serialize_above && model.serialized_redacted_field().is_some() {
+        diagnostics.report(
+            &Code::SERDE_BYPASSED,
+            ident,
+            format!("akt would not notice where serde writes the `#[redact]` fields of `{ident}`"),
             "move `#[message]` above the derives",
         );
     }

@@ -37,6 +37,7 @@ pub use crate::actor::{DeclaredGrain, GrainProtocol, ListedPart, RequiresListed}
 pub use crate::actor::{FailingReply, FailureProbe, NeverFails, Reading, watch_failure};
 #[cfg(feature = "persistence")]
 pub use crate::actor::{StoredSchema, StoredState};
+pub use crate::base::exposure::note_redacted;
 pub use crate::base::limits::GRAIN_IDLE;
 pub use crate::base::text::RedactedField;
 #[cfg(feature = "cluster")]

@@ -3,6 +3,8 @@
 use std::cell::Cell;
 use std::fmt::{self, Debug, Display, Write};
 
+use super::exposure::{self, Exposure};
+
 const PIECE_BYTES: usize = 256;
 
 thread_local! {
@@ -73,6 +75,8 @@ impl Debug for RedactedField<'_> {
         if IS_REDACTING.with(Cell::get) {
             f.write_str("…")
         } else {
+            // The protobuf codec formats each value that it writes.
+            exposure::note(Exposure::Plain);
             Debug::fmt(self.0, f)
         }
     }

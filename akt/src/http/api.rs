@@ -115,6 +115,7 @@ impl Api {
     ///
     /// # Panics
     /// Panics if the events' JSON would contain a field with `#[redact]`, even inside a codec. Give it `#[serde(skip_serializing)]`.
+    /// If only a value reveals the field, as inside a type without `#[message]`, the stream fails at that event.
     pub fn events<G: Grain + EventSourced>(mut self) -> Self {
         let operation = events::operation::<G>(&mut self);
         self.add::<G::Key>(G::Protocol::name().text, EVENTS, operation);

@@ -27,8 +27,10 @@ use crate::grain::{Grain, GrainExt, Grains};
 use crate::persistence::EventSourced;
 use crate::projection::Feed;
 use crate::system::ActorSystem;
-use crate::wire::WireType;
-use crate::wire::json::{Field, Fields, Integer, Rendered, Shape, served_redacted_field};
+use crate::wire::json::{
+    Field, Fields, Integer, RedactionCheck, Rendered, Shape, served_redacted_field,
+};
+use crate::wire::{Wire, WireType};
 
 /// SQL stores number events with signed integers.
 const LAST_EVENT: u64 = i64::MAX.unsigned_abs();
@@ -47,6 +49,7 @@ pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
          `#[serde(skip_serializing)]` to the field, or stream the events from a handler",
         redacted.unwrap_or_default()
     );
+    let check = RedactionCheck::of(WireType::of::<G::Event>()).map(Arc::new);
     let after = Field {
         has_default: true,
         ..Field::new(LAST_EVENT_ID, Shape::Integer(Integer::U64))
@@ -64,15 +67,16 @@ pub(super) fn operation<G: Grain + EventSourced>(api: &mut Api) -> Operation {
         timeout: None,
         early_refusal: None,
         is_skippable: false,
-        invoke: Box::new(|invocation| open::<G>(&invocation)),
+        invoke: Box::new(move |invocation| open::<G>(&invocation, check.clone())),
     }
 }
 
 fn open<G: Grain + EventSourced>(
     invocation: &Invocation,
+    check: Option<Arc<RedactionCheck>>,
 ) -> BoxFuture<'static, Result<Answer, Problem>> {
     // The stream reads no event until it is polled.
-    match live::<G>(invocation) {
+    match live::<G>(invocation, check) {
         Ok(events) if G::HAS_CALL => {
             let decision = authorize_events::<G>(invocation);
             decision.map(|decision| decision.map(|_| events)).boxed()
@@ -81,7 +85,10 @@ fn open<G: Grain + EventSourced>(
     }
 }
 
-fn live<G: Grain + EventSourced>(invocation: &Invocation) -> Result<Answer, Problem> {
+fn live<G: Grain + EventSourced>(
+    invocation: &Invocation,
+    check: Option<Arc<RedactionCheck>>,
+) -> Result<Answer, Problem> {
     let after = invocation.last_event_id.min(LAST_EVENT);
     let key = invocation.key()?;
     // This datacenter's store would show such a grain without any events.
@@ -95,7 +102,7 @@ fn live<G: Grain + EventSourced>(invocation: &Invocation) -> Result<Answer, Prob
     let system = invocation.system.clone();
     let budget = Budget::of(&system);
     let items = capacity::paged(budget, after, move |query, after| {
-        read::<G>(&system, &key, query, after)
+        read::<G>(&system, &key, query, after, check.clone())
     });
     let items = gap::insert_gaps(&invocation.system, entity, after, items);
     // A live query ends only at shutdown, which must not look like the end of the events.
@@ -108,24 +115,40 @@ fn read<G: Grain + EventSourced>(
     key: &G::Key,
     query: Query,
     after: u64,
+    check: Option<Arc<RedactionCheck>>,
 ) -> BoxStream<'static, Result<Item, Problem>> {
     let feed = Feed::<G::Key, G::Event>::events::<G>();
     let events = match query {
         Query::History => feed.entity_history(system, key, after),
         Query::Live => feed.entity_live(system, key, after),
     };
-    let items = events.filter_map(|event| {
+    let items = events.filter_map(move |event| {
         ready(match event {
-            Ok(event) => {
-                let id = Some(event.number);
-                Some(encode(&event.value).map(|value| Item::Value { id, value }))
-            }
+            Ok(event) => Some(event_item(event.number, &event.value, check.as_deref())),
             // This ends the history, and the live query that follows retries.
             Err(error) if error.is_transient() => None,
             Err(error) => Some(Err(query_failed(error))),
         })
     });
     items.boxed()
+}
+
+fn event_item<E: Wire>(
+    number: u64,
+    event: &E,
+    check: Option<&RedactionCheck>,
+) -> Result<Item, Problem> {
+    let value = encode(event)?;
+    if check.is_some_and(|check| check.is_exposed_by(value.as_slice())) {
+        return Err(Problem::internal(format_args!(
+            "`Api::events` would send a field with `#[redact]` inside `{}`; add \
+             `#[serde(skip_serializing)]` to the event's field that contains it, or stream the events \
+             from a handler",
+            std::any::type_name::<E>()
+        )));
+    }
+    let id = Some(number);
+    Ok(Item::Value { id, value })
 }
 
 fn query_failed(error: StoreError) -> Problem {

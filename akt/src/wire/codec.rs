@@ -576,7 +576,8 @@ pub struct AlignedBuffer {
     pub(crate) marking: Option<super::Marking>,
     pub(crate) causes: Causes,
     pub(crate) read_back: ReadBack,
-    /// Describes the value in the named encoding, unless only its bytes were copied here.
+    /// Describes the value in the named encoding, unless only its bytes were copied here, or a codec has written
+    /// a hidden field. Without it, no byte string is logged.
     #[cfg_attr(
         not(any(feature = "cluster", feature = "persistence")),
         allow(dead_code)

@@ -14,6 +14,7 @@ use rkyv::ser::{Allocator, Writer};
 use rkyv::vec::{ArchivedVec, VecResolver};
 use rkyv::{Deserialize, Place, Portable};
 
+use crate::base::exposure::{Exposure, exposure_of};
 use crate::wire::check::without_checks;
 use crate::wire::contents::comparable;
 use crate::wire::differences;
@@ -411,6 +412,26 @@ fn meaning<C: MessageCodec<T>, T>(bytes: &[u8]) -> Option<Vec<u8>> {
     Some(comparable(|out| drop(C::put_comparable(&value, out))))
 }
 
+/// Returns what `bytes` expose, or `None` if `T` does not read all of them. The rest may belong to a hidden
+/// field of another release.
+fn examine<C: MessageCodec<T>, T>(bytes: &[u8]) -> Option<Exposure> {
+    let value = without_checks(|| C::decode(bytes)).ok()?;
+    let (known, exposure) = exposure_of(|| written::<C, T>(&value));
+    if exposure != Exposure::None {
+        return Some(exposure);
+    }
+
+    let known = known.ok()?;
+    let is_read_whole = match C::STRUCTURE {
+        Some(structure) => {
+            let ignored = structure.ignored_set_fields(bytes, &known, meaning::<C, T>);
+            ignored.is_empty()
+        }
+        None => C::KIND != CodecKind::Skip || known == bytes,
+    };
+    is_read_whole.then_some(exposure)
+}
+
 /// `Schema::describe` of a type with a codec.
 pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     schema.coded(T::NAME, <T::Codec as MessageCodec<T>>::NAME);
@@ -429,6 +450,9 @@ pub fn describe_coded<T: Coded>(schema: &mut SchemaWriter) {
     <T::Codec as MessageCodec<T>>::annotate_parts(schema);
     if let Some(outline) = &mut schema.outline {
         outline.secrets.is_serde_codec = kind == CodecKind::Serde;
+        if !<T::Codec as MessageCodec<T>>::IS_ADDRESS {
+            outline.secrets.examine = Some(examine::<T::Codec, T>);
+        }
     }
 }
 
@@ -462,7 +486,7 @@ pub(super) fn put_by<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>
     } else if out.purpose() == Purpose::Snapshot && !C::IS_ADDRESS {
         return put_snapshot::<C, T>(value, out);
     } else {
-        written_for::<C, T>(value, out.purpose(), out.read_back()).map(|bytes| out.bytes(&bytes))
+        put_checked::<C, T>(value, out)
     };
     if let Err(error) = result {
         out.fail(EncodeError::of_codec(&error));
@@ -479,27 +503,41 @@ fn put_snapshot<C: MessageCodec<T>, T>(value: &T, out: &mut NamedWriter<'_>) {
     out.bytes(&bytes);
 }
 
-fn written_for<C: MessageCodec<T>, T>(
+fn put_checked<C: MessageCodec<T>, T>(
     value: &T,
+    out: &mut NamedWriter<'_>,
+) -> Result<(), CodecError> {
+    let (bytes, exposure) = exposure_of(|| written::<C, T>(value));
+    let bytes = bytes?;
+    if exposure != Exposure::None {
+        out.mark_secret_bytes();
+    }
+
+    check_written::<C, T>(value, &bytes, out.purpose(), out.read_back())?;
+    out.bytes(&bytes);
+    Ok(())
+}
+
+fn check_written<C: MessageCodec<T>, T>(
+    value: &T,
+    bytes: &[u8],
     purpose: Purpose,
     read_back: ReadBack,
-) -> Result<Vec<u8>, CodecError> {
-    let bytes = written::<C, T>(value)?;
+) -> Result<(), CodecError> {
     if purpose == Purpose::Storage {
         if C::IS_ADDRESS {
-            C::note_stored_address(&bytes);
-            return Ok(bytes);
+            C::note_stored_address(bytes);
+            return Ok(());
         }
-        let checked = C::check_encoded(value, &bytes);
+        let checked = C::check_encoded(value, bytes);
         checked.map_err(|error| unreadable(core::any::type_name::<T>(), C::NAME, &error))?;
     }
     match read_back {
-        ReadBack::Whole => C::check_unchanged(value, &bytes, MadeUp::Refused)?,
-        ReadBack::Request => C::check_unchanged(value, &bytes, MadeUp::Accepted)?,
-        ReadBack::WrittenFields => C::check_written_fields(value, &bytes, MadeUp::Refused)?,
-        ReadBack::Unchecked => {}
+        ReadBack::Whole => C::check_unchanged(value, bytes, MadeUp::Refused),
+        ReadBack::Request => C::check_unchanged(value, bytes, MadeUp::Accepted),
+        ReadBack::WrittenFields => C::check_written_fields(value, bytes, MadeUp::Refused),
+        ReadBack::Unchecked => Ok(()),
     }
-    Ok(bytes)
 }
 
 /// The refusal of a `T` that is read back as another value.

@@ -2,12 +2,14 @@
 //!
 //! The named encoding marks a hidden field by its name, and a generated `Debug` impl leaves it out. A codec's
 //! bytes and any other `Debug` impl do neither, so only the type reveals that they contain such a field.
+//! A message that the description does not reach is noticed [when it is written](crate::base::exposure).
 //! Nothing here is part of a fingerprint or of a stored value.
 
 use std::any::TypeId;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::base::exposure::Exposure;
 use crate::wire::schema::Outline;
 use crate::wire::{SchemaWriter, Wire, WireType};
 
@@ -15,6 +17,9 @@ thread_local! {
     /// Saves describing a type for each span.
     static KNOWN: RefCell<BTreeMap<TypeId, bool>> = const { RefCell::new(BTreeMap::new()) };
 }
+
+/// Returns what the output of a codec exposes, or `None` if its type does not read all of it.
+pub(super) type Examine = fn(&[u8]) -> Option<Exposure>;
 
 /// The part of an outline that concerns hidden fields.
 #[derive(Debug, Default)]
@@ -27,6 +32,8 @@ pub(super) struct SecretsOutline {
     pub(super) coded_parts: Vec<WireType>,
     /// Whether that codec follows serde's attributes.
     pub(super) is_serde_codec: bool,
+    /// It is `None` for an address, because decoding one has side effects.
+    pub(super) examine: Option<Examine>,
 }
 
 #[doc(hidden)]

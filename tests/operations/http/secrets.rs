@@ -144,6 +144,58 @@ impl std::fmt::Debug for Careless {
 #[derive(Debug)]
 pub struct CarelessViaSerde(#[message(via(Careless = serde))] Careless);
 
+/// It has no `#[message]`, so no description reveals the message inside it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Foreign {
+    session: Session,
+}
+
+fn foreign() -> Foreign {
+    Foreign { session: session() }
+}
+
+#[message(codec = json)]
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ForeignInCodedType(Foreign);
+
+/// serde writes its responses, whereas those of the other types copy the codec's bytes.
+#[message]
+#[derive(Debug, Serialize)]
+pub struct ForeignViaSerde(#[message(via(Foreign = serde))] Foreign);
+
+#[message]
+#[derive(Debug)]
+pub struct Sealed<T> {
+    #[message(codec = json)]
+    value: T,
+}
+
+#[message]
+#[derive(Debug, Clone, PartialEq, prost::Message)]
+#[prost(skip_debug)]
+pub struct ProstSession {
+    #[redact]
+    #[prost(string, tag = "1")]
+    token: String,
+}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct ProstForeign {
+    #[prost(message, optional, tag = "1")]
+    session: Option<ProstSession>,
+}
+
+/// Responses have it as Base64, in which the tests do not look for the secret.
+#[message]
+#[derive(Debug)]
+pub struct ForeignInProtobuf(#[message(codec = protobuf)] ProstForeign);
+
+fn foreign_in_protobuf() -> ForeignInProtobuf {
+    let token = SECRET.into();
+    let session = Some(ProstSession { token });
+    ForeignInProtobuf(ProstForeign { session })
+}
+
 /// It has no mark, so a codec alone must hide nothing.
 #[message(codec = json)]
 #[derive(Debug, Serialize, Deserialize)]
@@ -305,6 +357,10 @@ cells! {
     redacted_in_a_coded_field: SessionInCodedField = SessionInCodedField(vec![(1, session())]) => RESPONSES;
     redacted_in_a_coded_type: SessionInCodedType = coded_session() => RESPONSES;
     redacted_via_serde: CarelessViaSerde = CarelessViaSerde(Careless(SECRET.into())) => RESPONSES;
+    redacted_in_a_foreign_type: ForeignInCodedType = ForeignInCodedType(foreign()) => RESPONSES;
+    redacted_in_a_foreign_type_via_serde: ForeignViaSerde = ForeignViaSerde(foreign()) => RESPONSES;
+    redacted_in_a_foreign_protobuf_type: ForeignInProtobuf = foreign_in_protobuf() => NONE;
+    redacted_behind_a_type_parameter: Sealed<Session> = Sealed { value: session() } => RESPONSES;
     unmarked_in_a_coded_type: Unmarked = Unmarked(SECRET.into()) => &[RESPONSES, &[Exit::Events], OPERATORS].concat();
     internal_at_the_top: RowError = internal() => OPERATORS;
     internal_nested: Rows<RowError> = rows(internal()) => OPERATORS;
@@ -457,6 +513,16 @@ struct Invited {
     /// serde leaves the secret out of the codec's bytes too, so the events can be served.
     #[message(codec = json)]
     voucher: Option<Voucher>,
+    #[serde(skip_serializing)]
+    #[message(codec = json)]
+    foreign: Foreign,
+    #[redact]
+    #[serde(serialize_with = "mask")]
+    pin: String,
+}
+
+fn mask<S: serde::Serializer>(_: &str, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_str("***")
 }
 
 #[message]
@@ -493,6 +559,17 @@ impl Desk {
     #[handler(http)]
     pub fn import(&self) -> Imported {
         Ok(vec![Ok(1), Err(internal())])
+    }
+
+    #[handler(http)]
+    pub fn invite(&self, ctx: &mut Ctx<Self>) {
+        ctx.emit(Invited {
+            session: session(),
+            code: SECRET.into(),
+            voucher: None,
+            foreign: foreign(),
+            pin: SECRET.into(),
+        });
     }
 
     #[handler]
@@ -550,6 +627,17 @@ fn ordinary_errors_and_skipped_internal_ones_do_not_fail_a_reply() {
     let server = desk();
     assert_eq!(reply(server.get("/Desk/1/report")), expected);
     assert_eq!(reply(server.get("/Desk/1/coded")), json!(["Empty"]));
+}
+
+#[test]
+fn event_is_served_if_serde_skips_or_masks_its_secrets() {
+    let server = desk();
+    let response = server.post("/Desk/1/invite", json!({}));
+    assert!(response.status < 300, "{response:?}");
+
+    let mut events = server.begin("GET", "/Desk/1/events", &[], "").events();
+    let event = events.next().unwrap();
+    assert!(event.contains(r#"{"voucher":null,"pin":"***"}"#), "{event}");
 }
 
 #[test]

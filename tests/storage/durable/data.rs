@@ -540,8 +540,14 @@ async fn redacted_fields_are_hidden_and_survive_a_replacement() {
 }
 
 #[message]
-#[derive(Clone, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 struct Pin(#[redact] String);
+
+/// It has no `#[message]`, so only a value reveals whether it has a redacted field.
+#[derive(Default, PartialEq, serde::Serialize, serde::Deserialize)]
+struct Lock {
+    pin: Option<Pin>,
+}
 
 #[grain(key = u8, name = "Keyring", durable)]
 #[derive(Default)]
@@ -552,6 +558,10 @@ struct Keyring {
     cbor: Vec<Pin>,
     #[message(codec = json)]
     labels: Vec<String>,
+    #[message(codec = cbor)]
+    locked: Lock,
+    #[message(codec = json)]
+    unlocked: Lock,
     uses: u32,
 }
 
@@ -560,13 +570,14 @@ impl Keyring {
     #[handler]
     pub fn add(&mut self, pin: Pin) {
         self.json = Some(pin.clone());
+        self.locked.pin = Some(pin.clone());
         self.cbor.push(pin);
         self.labels.push("door".into());
     }
 
     #[handler]
     pub fn read(&self) -> (u32, Vec<String>) {
-        let pins = self.json.iter().chain(&self.cbor);
+        let pins = self.json.iter().chain(&self.cbor).chain(&self.locked.pin);
         (self.uses, pins.map(|pin| pin.0.clone()).collect())
     }
 }
@@ -579,15 +590,102 @@ async fn codec_is_hidden_only_with_a_redacted_field_and_survives_a_replacement()
     keyring.add(Pin("1234".into())).await.unwrap();
 
     let stored = node.stored::<Keyring>().entity(&0).unwrap();
-    let labels = json!({ "utf8": r#"["door"]"# });
-    let hidden = "<redacted>";
-    let with =
-        |uses: u32| json!({ "json": hidden, "cbor": hidden, "labels": labels, "uses": uses });
+    let with = |uses: u32| {
+        json!({
+            "json": "<redacted>",
+            "cbor": "<redacted>",
+            "labels": { "utf8": r#"["door"]"# },
+            "locked": "<redacted>",
+            "unlocked": { "utf8": r#"{"pin":null}"# },
+            "uses": uses,
+        })
+    };
     assert_eq!(state(&stored).await, with(0));
 
     replace(&stored, with(5)).await.unwrap();
-    let pins = vec!["1234".to_owned(); 2];
+    let pins = vec!["1234".to_owned(); 3];
     assert_eq!(keyring.read().await.unwrap(), (5, pins));
+}
+
+#[message(name = "Opened")]
+struct OldOpened {
+    #[redact]
+    code: String,
+    room: String,
+    #[message(codec = json)]
+    pin: Pin,
+    #[message(codec = json)]
+    lock: Lock,
+    #[message(codec = json)]
+    label: String,
+}
+
+#[message(codec = json, drop_fields("pin"))]
+#[derive(serde::Serialize, serde::Deserialize)]
+struct LockWithoutPin {}
+
+#[message(drop_fields("code", "room", "pin"))]
+struct Opened {
+    lock: LockWithoutPin,
+    #[rename_from = "label"]
+    #[message(codec = json)]
+    title: String,
+}
+
+#[grain(key = u8, name = "Door", durable(events = OldOpened))]
+#[derive(Default)]
+struct OldDoor;
+
+#[handlers]
+impl OldDoor {
+    #[handler]
+    pub fn open(&self, pin: Pin, ctx: &mut Ctx<Self>) {
+        ctx.emit(OldOpened {
+            code: pin.0.clone(),
+            room: "hall".into(),
+            pin: pin.clone(),
+            lock: Lock { pin: Some(pin) },
+            label: "front".into(),
+        });
+    }
+
+    #[on(event)]
+    fn apply(&mut self, _opened: OldOpened) {}
+}
+
+#[grain(key = u8, name = "Door", durable(events = Opened))]
+#[derive(Default)]
+struct Door;
+
+#[handlers]
+impl Door {
+    #[handler]
+    pub fn knock(&self) {}
+
+    #[on(event)]
+    fn apply(&mut self, _opened: Opened) {}
+}
+
+#[tokio::test(start_paused = true)]
+async fn dropped_field_is_shown_only_if_it_is_known_to_be_unmarked() {
+    let store = MemoryStore::new();
+    let node = builder(store.clone()).grain::<OldDoor>();
+    let node = node.start().await.unwrap();
+    let door = node.grain::<OldDoor>(0);
+    door.open(Pin("1234".into())).await.unwrap();
+    node.shutdown().await;
+
+    let node = builder(store).grain::<Door>().start().await.unwrap();
+    node.grain::<Door>(0).knock().await.unwrap();
+    let stored = node.stored::<Door>().entity(&0).unwrap();
+    let expected = json!({
+        "code": "<redacted>",
+        "room": "hall",
+        "pin": "<redacted>",
+        "lock": "<redacted>",
+        "label": { "utf8": r#""front""# },
+    });
+    assert_eq!(all(stored.events(0)).await[0].event, Ok(expected));
 }
 
 #[tokio::test(start_paused = true)]

@@ -39,17 +39,24 @@ fn declared_check(model: &Message) -> Option<TokenStream> {
 }
 
 /// Makes a derived `Deserialize` run the message's check, and a derived `Serialize` run its checks when akt
-/// searches a codec's value for them. Only serde can find a message inside a plain serde type.
+/// searches a codec's value for them, and report its redacted fields. Only serde can find a message inside a plain
+/// serde type.
 ///
 /// With `remote = "Self"`, serde's derives generate inherent functions, which the returned impls call.
 pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Option<TokenStream> {
     let is_generic = !model.generics.params.is_empty();
     // The check of a conversion needs the bounds of `Schema`, and the codec has applied the conversion anyway.
     let checks = if is_generic {
-        declared_check(model)?
+        declared_check(model).unwrap_or_default()
     } else {
         own_checks(model)
     };
+    let mut after_write = super::redaction::notes(model);
+    if !checks.is_empty() {
+        let akt = &model.akt;
+        after_write.extend(quote!(#akt::check_serialized(|__out| { #checks });));
+    }
+
     let derive = |key| model.serde_option(key).filter(|it| it.value != PRESUMED);
     let writes = derive(DERIVES_SERIALIZE);
     let reads = derive(DERIVES_DESERIALIZE);
@@ -59,7 +66,11 @@ pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Optio
         .iter()
         .chain(&reads)
         .any(|it| !it.conditions.is_empty());
-    if checks.is_empty() || !is_needed || is_conditional || model.serde_option("remote").is_some() {
+    if after_write.is_empty()
+        || !is_needed
+        || is_conditional
+        || model.serde_option("remote").is_some()
+    {
         return None;
     }
 
@@ -82,7 +93,7 @@ pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Optio
             impl<__T> __NeedsSerdeBoundAttribute for __T {}
         }
     });
-    let serialize = writes.map(|_| serialize_impl(model, &checks));
+    let serialize = writes.map(|_| serialize_impl(model, &after_write));
     let deserialize = reads.map(|_| deserialize_impl(model));
 
     let mut input = syn::parse2::<DeriveInput>(item.clone()).ok()?;
@@ -92,8 +103,8 @@ pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Optio
     Some(quote!(#conditions const _: () = { #import #guard #serialize #deserialize };))
 }
 
-fn serialize_impl(model: &Message, checks: &TokenStream) -> TokenStream {
-    let Message { akt, ident, .. } = model;
+fn serialize_impl(model: &Message, after_write: &TokenStream) -> TokenStream {
+    let ident = &model.ident;
     let generics = derived_generics(model, Side::Serialize);
     let (declared, used, clause) = generics.split_for_impl();
     quote! {
@@ -104,7 +115,7 @@ fn serialize_impl(model: &Message, checks: &TokenStream) -> TokenStream {
                 __serializer: __S,
             ) -> ::core::result::Result<__S::Ok, __S::Error> {
                 let __written = Self::serialize(self, __serializer);
-                #akt::check_serialized(|__out| { #checks });
+                #after_write
                 __written
             }
         }

@@ -9,6 +9,7 @@ mod failure;
 mod keys;
 pub(crate) mod named;
 mod parameters;
+mod redaction;
 pub(crate) mod serde;
 mod serde_bounds;
 

@@ -16,7 +16,6 @@ use crate::base::limits::STORE_PAGE;
 use crate::persistence::records::format;
 use crate::persistence::snapshot::first_replayable_event;
 use crate::persistence::store::{Activation, EntityId, Event, PageLimit};
-use crate::wire::inspect::has_redacted_field;
 use crate::wire::json::Converter;
 
 /// The stored fields of a grain.
@@ -105,8 +104,8 @@ impl StoredEntity {
     ///
     /// A `Uuid` and JSON values appear as bytes. Even in the typed output of the admin API, JSON stays bytes if it
     /// might not be written back unchanged: as a map's key, or with unsorted keys, integers over 53 bits, over 32
-    /// levels, or `utf8` or `hex` as its only key. So do the renamed or removed fields of an old event. An
-    /// undecodable value is redacted as it was when it was written.
+    /// levels, or `utf8` or `hex` as its only key. An undecodable value or a removed field is redacted as it was
+    /// when it was written. A byte string has no marks, so it is redacted unless the current type reads all of it.
     ///
     /// # Errors
     /// Fails if the store does, or if this node does not host the kind. A corrupt grain is no error.
@@ -224,10 +223,11 @@ impl StoredEntity {
         };
         // An event is shown as it was written, unless this release redacts one of its fields. It may
         // be older than that attribute.
-        let show = |stored: &[u8]| {
-            let current = reencode(stored).filter(|current| has_redacted_field(current));
-            to_json(converter, current.as_deref().unwrap_or(stored))
-        };
+        let show =
+            |stored: &[u8]| match reencode(stored).map(|current| to_json(converter, &current)) {
+                Some(Ok(current)) if redacted::has_placeholder(&current) => Ok(current),
+                _ => to_json(converter, stored),
+            };
         let view = |event: &Event| EventView {
             number: event.number,
             time: UNIX_EPOCH + Duration::from_millis(event.time),

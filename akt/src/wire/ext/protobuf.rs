@@ -29,6 +29,7 @@ impl<T: prost::Message + Default + Debug> MessageCodec<T> for Protobuf {
     fn encode(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
         let too_deep = || CodecError::from(EncodeError::TooDeep { limit: DEPTH });
         let mut brackets = Brackets::default();
+        // This is also how a message with a hidden field is noticed, at any depth.
         if write!(brackets, "{value:?}").is_err() && brackets.deepest > MAX_BRACKETS {
             return Err(too_deep());
         }

@@ -110,6 +110,11 @@ impl<'a> NamedWriter<'a> {
         self.out.has_coded_order = true;
     }
 
+    /// Records that a codec has written a hidden field, which the description of the type may not reveal.
+    pub(in crate::wire) fn mark_secret_bytes(&mut self) {
+        self.out.value_type = None;
+    }
+
     /// Records that the output contains an internal cause.
     pub(crate) fn mark_cause(&mut self) {
         self.out.causes = Causes::Exposed;

@@ -4,19 +4,19 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use super::codecs::Codecs;
 use super::render::Renderer;
 use super::rendered::Rendered;
 use super::shape::{Shape, Shapes};
 use super::text::Json;
-use crate::wire::redaction::has_secret_bytes;
 use crate::wire::schema::WireType;
 
 /// A type's shape in the operators' form.
 pub(crate) struct Converter {
     shapes: Arc<Shapes>,
     root: Shape,
-    /// Whether a codec at any depth writes a hidden field.
-    has_secret_bytes: bool,
+    /// The codecs that are in no field.
+    codecs: Codecs,
     is_typed: bool,
 }
 
@@ -27,7 +27,7 @@ impl Converter {
         Self {
             shapes: Arc::new(shapes),
             root,
-            has_secret_bytes: has_secret_bytes(ty),
+            codecs: Codecs::of(ty),
             is_typed: true,
         }
     }
@@ -39,7 +39,7 @@ impl Converter {
         Self {
             shapes: Arc::new(shapes),
             root,
-            has_secret_bytes: fields.iter().any(|(_, ty)| has_secret_bytes(*ty)),
+            codecs: Codecs::default(),
             is_typed: true,
         }
     }
@@ -49,7 +49,7 @@ impl Converter {
         Self {
             shapes: Arc::clone(&self.shapes),
             root: self.root.clone(),
-            has_secret_bytes: self.has_secret_bytes,
+            codecs: self.codecs.clone(),
             is_typed: false,
         }
     }
@@ -65,9 +65,9 @@ impl Converter {
     }
 
     /// Like [`render`](Self::render), with [`HIDDEN`](super::HIDDEN) for the redacted fields, and for
-    /// the output of a codec that contains one.
+    /// the byte strings that may contain one.
     pub(crate) fn render_redacted(&self, encoded: &[u8]) -> Option<Value> {
-        let renderer = self.renderer().redacting(self.has_secret_bytes);
+        let renderer = self.renderer().redacting(&self.codecs);
         renderer.all(&self.root, encoded).map(Rendered::into_value)
     }
 

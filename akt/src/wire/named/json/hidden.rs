@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::Direction;
+use super::codecs::Codecs;
+use super::render::Renderer;
 use super::serde_use::is_derived;
 use super::shape::{Shape, Shapes};
+use crate::base::exposure::{Exposure, exposure_of};
 use crate::wire::WireType;
 use crate::wire::redaction::hidden_field_in_codec;
 use crate::wire::schema::{Member, Outline};
@@ -81,6 +84,36 @@ pub(crate) fn served_redacted_field(ty: WireType) -> Option<String> {
         }
     }
     None
+}
+
+/// Finds the fields with `#[redact]` that [`served_redacted_field`] cannot, because they are inside a type
+/// that akt cannot describe. Only a value reveals them.
+pub(crate) struct RedactionCheck {
+    shapes: Shapes,
+    root: Shape,
+    codecs: Codecs,
+}
+
+impl RedactionCheck {
+    /// Returns `None` if the type has no such part, or has no JSON form.
+    pub(crate) fn of(ty: WireType) -> Option<Self> {
+        ty.opaque_format()?;
+        let mut shapes = Shapes::default();
+        let root = shapes.add(ty).ok()?;
+        Some(Self {
+            shapes,
+            root,
+            codecs: Codecs::of(ty),
+        })
+    }
+
+    /// Returns `true` if the response with this value would contain such a field.
+    pub(crate) fn is_exposed_by(&self, encoded: &[u8]) -> bool {
+        // A redacting renderer also decodes the output of the codecs that a response would copy.
+        let renderer = Renderer::new(&self.shapes).redacting(&self.codecs);
+        let (_, exposure) = exposure_of(|| renderer.all(&self.root, encoded));
+        exposure == Exposure::Plain
+    }
 }
 
 /// Returns `true` if the user's own code decides which fields a response has.

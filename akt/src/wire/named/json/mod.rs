@@ -8,6 +8,7 @@
 //! inside it. Only its description for OpenAPI and TypeScript interprets the attributes.
 
 mod brackets;
+mod codecs;
 mod converter;
 #[cfg(feature = "http")]
 mod hidden;
@@ -33,7 +34,7 @@ use core::time::Duration;
 pub(crate) use converter::Converter;
 #[cfg(feature = "http")]
 pub(crate) use {
-    hidden::served_redacted_field,
+    hidden::{RedactionCheck, served_redacted_field},
     json_type::{Float, JsonType, MapForm, NamedType, OtherProperties, Property, VariantType},
     parse::InputError,
     rendered::{Rendered, has_inexact_integer},

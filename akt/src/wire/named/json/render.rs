@@ -7,11 +7,12 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
+use super::codecs::Codecs;
 use super::rendered::{Rendered, has_inexact_integer};
-use super::shape::{Body, Field, Shape, Shapes, Variant, is_tuple};
+use super::shape::{Body, Field, Names, Shape, Shapes, Variant, is_tuple};
 use super::{END_OF_TIME, Form, HEX, HIDDEN, SAFE_INTEGER, SOME, UTF8};
 use crate::base::text::Sanitized;
-use crate::wire::named::names::{REDACTED, present};
+use crate::wire::named::names::{REDACTED, agree, meet, present};
 use crate::wire::named::value::{Cursor, Record};
 use crate::wire::named::{DEPTH, METADATA_PREFIX, Tag};
 
@@ -46,8 +47,8 @@ pub(super) struct Renderer<'a> {
     shapes: &'a Shapes,
     depth: usize,
     hides_redacted: bool,
-    /// The innermost field that the type declares has a codec which writes a hidden field.
-    has_secret_bytes: bool,
+    /// The codecs of the innermost field, if the type declares it.
+    codecs: Option<&'a Codecs>,
     /// Without it, a `Uuid` and JSON are rendered as the bytes that they are encoded as.
     is_typed: bool,
     is_in_key: bool,
@@ -59,16 +60,16 @@ impl<'a> Renderer<'a> {
             shapes,
             depth: 0,
             hides_redacted: false,
-            has_secret_bytes: false,
+            codecs: None,
             is_typed: true,
             is_in_key: false,
         }
     }
 
-    /// `has_secret_bytes` applies to the whole value.
-    pub(super) fn redacting(mut self, has_secret_bytes: bool) -> Self {
+    /// `codecs` are those of the whole value.
+    pub(super) fn redacting(mut self, codecs: &'a Codecs) -> Self {
         self.hides_redacted = true;
-        self.has_secret_bytes = has_secret_bytes;
+        self.codecs = Some(codecs);
         self
     }
 
@@ -92,6 +93,11 @@ impl<'a> Renderer<'a> {
         match (tag, shape) {
             (Tag::Some, Shape::Option(inner)) => self.some(inner, input),
             (Tag::Some, _) => self.some(OPAQUE, input),
+            // The value was stored before its type became an option.
+            (_, Shape::Option(inner)) if tag != Tag::None => {
+                input.0 = start;
+                self.next(inner, input)
+            }
             (Tag::List, _) => self.list(shape, input),
             (Tag::Map, Shape::Map(key, item)) => self.map(key, item, input),
             (Tag::Map, _) => self.map(OPAQUE, OPAQUE, input),
@@ -103,22 +109,26 @@ impl<'a> Renderer<'a> {
                     None => self.record(shape, Record::parse(encoded)?),
                 }
             }
-            (Tag::Bytes, _) if self.hides_bytes(shape) => {
-                input.sized().map(|_| Value::from(HIDDEN).into())
+            (Tag::Bytes, _) => {
+                let bytes = input.sized()?;
+                if self.hides_redacted && self.may_be_secret(shape, bytes) {
+                    return Some(Value::from(HIDDEN).into());
+                }
+                self.bytes(if self.is_typed { shape } else { OPAQUE }, bytes)
             }
-            (Tag::Bytes, _) if !self.is_typed => self.bytes(OPAQUE, input.sized()?),
-            (Tag::Bytes, _) => self.bytes(shape, input.sized()?),
             _ => scalar(self.shapes.form, shape, tag, input).map(Rendered::Value),
         }
     }
 
-    fn hides_bytes(self, shape: &Shape) -> bool {
-        // A `Vec<u8>` has the shape of a list. The shape of an old value may not fit it.
-        let is_plain = match shape {
-            Shape::List(item, _) => matches!(**item, Shape::Integer(_)),
-            shape => matches!(shape, Shape::Uuid),
-        };
-        self.hides_redacted && self.has_secret_bytes && !is_plain
+    fn may_be_secret(self, shape: &Shape, bytes: &[u8]) -> bool {
+        match shape {
+            Shape::Bytes | Shape::Json => self.codecs.is_none_or(|it| it.may_be_secret(bytes)),
+            // A `Vec<u8>` has the shape of a list.
+            Shape::List(item, _) => !matches!(**item, Shape::Integer(_)),
+            Shape::Uuid => false,
+            // The type has no byte string here, so a codec of another release may have written it.
+            _ => true,
+        }
     }
 
     fn some(self, shape: &Shape, input: &mut Cursor<'_>) -> Option<Rendered> {
@@ -191,16 +201,23 @@ impl<'a> Renderer<'a> {
         Some(Rendered::object(entries.collect()))
     }
 
-    /// Returns the fields that the type declares for its struct or for this variant.
-    fn declared(self, shape: &Shape, variant: Option<&str>) -> Option<&'a [Field]> {
+    /// Returns the fields that the type declares for the version and the variant of this record.
+    fn declared(self, shape: &Shape, record: &Record<'_>) -> Option<&'a [Field]> {
         let Shape::Message(index) = shape else {
             return None;
         };
-        let fields = match &self.shapes.message(*index).body {
+        let message = self.shapes.message(*index);
+        if let Some(previous) = &message.previous
+            && record.version < message.version
+        {
+            return self.declared(previous, record);
+        }
+
+        let fields = match &message.body {
             Body::Struct(fields) => fields,
             Body::Enum(variants) => {
-                let name = variant?;
-                &variants.iter().find(|own| own.name == name)?.fields
+                let own = find_named(variants.as_slice(), record.variant?, |own| &own.names)?;
+                &own.fields
             }
         };
         Some(fields.0.as_slice())
@@ -208,7 +225,7 @@ impl<'a> Renderer<'a> {
 
     fn record(self, shape: &Shape, record: Record<'_>) -> Option<Rendered> {
         let variant = record.variant.map(present);
-        let declared = self.declared(shape, variant);
+        let declared = self.declared(shape, &record);
         let mut fields = record.fields;
         match self.shapes.form {
             Form::Http => {
@@ -224,10 +241,9 @@ impl<'a> Renderer<'a> {
             if self.hides_redacted && field.names.contains(REDACTED) {
                 return Some(Value::from(HIDDEN).into());
             }
-            let name = present(field.names);
-            let own = declared.and_then(|all| all.iter().find(|own| own.name == name));
+            let own = declared.and_then(|all| find_named(all, field.names, |own| &own.names));
             let inside = Self {
-                has_secret_bytes: own.map_or(self.has_secret_bytes, |own| own.has_secret_bytes),
+                codecs: own.map(|own| &own.codecs),
                 ..self
             };
             inside.all(own.map_or(OPAQUE, |own| &own.shape), field.value)
@@ -273,6 +289,12 @@ impl<'a> Renderer<'a> {
         };
         value.map(Rendered::Value)
     }
+}
+
+/// Returns the field or variant that reads the one with the `stored` names, even if it was renamed.
+fn find_named<'t, T>(all: &'t [T], stored: &str, names: fn(&T) -> &Names) -> Option<&'t T> {
+    let current = all.iter().find(|own| agree(&names(own).0, stored));
+    current.or_else(|| all.iter().find(|own| meet(&names(own).0, stored)))
 }
 
 fn written_by_serde(json: Result<String, String>) -> Option<Rendered> {

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::codecs::Codecs;
 use super::serde_use::MessageSerde;
 use super::{Direction, Form};
 use crate::wire::SerdeCode;
 use crate::wire::named::names::{OR, present};
-use crate::wire::redaction::has_secret_bytes;
 use crate::wire::schema::{Member, Outline, WireType};
 use crate::wire::schema_std::{RESULT, RESULTS};
 
@@ -91,6 +91,8 @@ pub(crate) struct Message {
     pub(crate) docs: &'static str,
     pub(crate) version: u32,
     pub(crate) body: Body,
+    /// The `from` type, which describes the earlier versions. It is set only for operators.
+    pub(super) previous: Option<Shape>,
     /// `None` unless it is a `#[message]` type.
     pub(super) serde: Option<MessageSerde>,
 }
@@ -159,8 +161,7 @@ pub(crate) struct Field {
     pub(crate) docs: &'static str,
     pub(crate) shape: Shape,
     pub(crate) has_default: bool,
-    /// Whether a codec inside it writes a hidden field. It is set only for operators.
-    pub(crate) has_secret_bytes: bool,
+    pub(crate) codecs: Codecs,
     /// For a handler's argument, whether its type can read a value in the named encoding.
     pub(crate) accepts: fn(&[u8]) -> bool,
 }
@@ -173,7 +174,7 @@ impl Field {
             docs: "",
             shape,
             has_default: false,
-            has_secret_bytes: false,
+            codecs: Codecs::default(),
             accepts: |_| true,
         }
     }
@@ -255,6 +256,7 @@ impl Shapes {
             docs: "",
             version,
             body,
+            previous: None,
             serde: None,
         });
         Shape::Message(self.messages.len() - 1)
@@ -262,7 +264,7 @@ impl Shapes {
 
     fn add_field(&mut self, names: &str, ty: WireType) -> Result<Field, &'static str> {
         Ok(Field {
-            has_secret_bytes: self.form == Form::Operator && has_secret_bytes(ty),
+            codecs: Codecs::of(ty),
             ..Field::new(names, self.add(ty)?)
         })
     }
@@ -284,6 +286,7 @@ impl Shapes {
                 RESULT
             },
             body: Body::Struct(Fields::default()),
+            previous: None,
             serde: outline.is_message.then(|| MessageSerde::new(ty, outline)),
         });
         let body = if outline.is_message {
@@ -291,8 +294,13 @@ impl Shapes {
         } else {
             self.result(&outline.parts)?
         };
+        let previous = match (self.form, outline.previous) {
+            (Form::Operator, Some(previous)) => Some(self.add(previous)?),
+            _ => None,
+        };
         if let Some(message) = self.messages.get_mut(index) {
             message.body = body;
+            message.previous = previous;
         }
         Ok(index)
     }
