@@ -3,6 +3,7 @@
 use akt::node::NodeError;
 use akt::persistence::store::{ProjectionChange, ProjectionWrite, SaveOutcome, Statement};
 use akt::persistence::{PostgresStore, SqliteStore};
+use akt::projection::Value;
 
 use crate::projection::fixtures::*;
 use crate::projection::sql::postgres;
@@ -27,10 +28,10 @@ const REFUSED: [&str; 14] = [
 ];
 
 /// Creates a projection in one transaction with these statements.
-async fn save(store: &dyn Store, statements: &[&'static str]) -> SaveOutcome {
+async fn save(store: &dyn Store, name: &str, statements: &[&'static str]) -> SaveOutcome {
     let statements = statements.iter().map(|&sql| Statement::new(sql, ()));
     let write = ProjectionWrite {
-        name: "p".to_owned(),
+        name: name.to_owned(),
         kind: "Account".to_owned(),
         version: 1,
         change: ProjectionChange::Create {
@@ -45,7 +46,7 @@ async fn save(store: &dyn Store, statements: &[&'static str]) -> SaveOutcome {
 /// The last write succeeds only if no earlier one has left its record, its table or a setting behind.
 async fn check_statements(store: &dyn Store, refused: &[&'static str], allowed: &[&'static str]) {
     for &sql in REFUSED.iter().chain(refused) {
-        let outcome = save(store, &[CREATE, sql]).await;
+        let outcome = save(store, "p", &[CREATE, sql]).await;
         let is_rejected = matches!(outcome, SaveOutcome::Rejected { statement: 1, .. });
         assert!(is_rejected, "{sql}: {outcome:?}");
         let error = store.projections().query(Statement::new(sql, ())).await;
@@ -58,7 +59,7 @@ async fn check_statements(store: &dyn Store, refused: &[&'static str], allowed: 
         "INSERT INTO notes VALUES ('; commit', 1) -- ; commit",
         "UPDATE notes SET \"commit\" = CASE WHEN TRUE THEN 2 END;",
     ]);
-    assert_eq!(save(store, &statements).await, SaveOutcome::Committed);
+    assert_eq!(save(store, "p", &statements).await, SaveOutcome::Committed);
 }
 
 #[tokio::test]
@@ -88,12 +89,119 @@ async fn sql_stays_in_its_transaction_on_postgres() {
         "CREATE FUNCTION one() RETURNS INT LANGUAGE SQL BEGIN ATOMIC SELECT 1; END",
     ];
     check_statements(&store, &refused, &allowed).await;
+}
 
-    let query = |sql: &'static str| store.projections().query(Statement::new(sql, ()));
-    let before = query("SHOW work_mem").await.unwrap();
-    let hidden = "DO $$ BEGIN SET work_mem = '77MB'; END $$";
-    query(hidden).await.unwrap();
-    assert_eq!(query("SHOW work_mem").await.unwrap(), before);
+/// Changes of a PostgreSQL session that the check of the text does not see.
+const HIDDEN: [&str; 13] = [
+    "DO $$ BEGIN SET work_mem = '77MB'; END $$",
+    "DO $$ BEGIN SET search_path = elsewhere; END $$",
+    "DO $$ BEGIN SET statement_timeout = 0; END $$",
+    "DO $$ BEGIN SET synchronous_commit = off; END $$",
+    "DO $$ BEGIN SET application_name = other; END $$",
+    "DO $$ BEGIN PERFORM set_config('app.tenant', 'a', false); END $$",
+    "DO $$ BEGIN RESET ALL; END $$",
+    "DO $$ BEGIN SET ROLE pg_monitor; END $$",
+    "DO $$ BEGIN SET SESSION AUTHORIZATION pg_monitor; END $$",
+    "DO $$ BEGIN PERFORM pg_advisory_lock(1); END $$",
+    "DO $$ BEGIN LISTEN a; END $$",
+    "DO $$ BEGIN EXECUTE 'DECLARE a CURSOR WITH HOLD FOR SELECT 1'; END $$",
+    "CREATE TEMP TABLE akt_projections (name TEXT)",
+];
+
+const SESSION: &str = "
+    SELECT current_user::text, session_user::text, coalesce(current_setting('app.tenant', true), ''),
+        (SELECT string_agg(current_setting(name), ' ') FROM unnest(ARRAY[
+            'akt.schema', 'application_name', 'default_transaction_isolation', 'search_path',
+            'statement_timeout', 'synchronous_commit', 'tcp_user_timeout', 'work_mem'
+        ]) name),
+        (SELECT count(*) FROM pg_class WHERE relnamespace = pg_my_temp_schema()),
+        (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()),
+        (SELECT count(*) FROM pg_listening_channels()),
+        (SELECT count(*) FROM pg_cursors WHERE is_holdable)";
+
+/// A table whose deferred trigger reads one setting and makes another.
+const WITH_TRIGGER: [&str; 4] = [
+    "CREATE TABLE ids (id INT UNIQUE DEFERRABLE INITIALLY DEFERRED)",
+    "CREATE TABLE seen (tenant TEXT, lsn PG_LSN)",
+    "CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        INSERT INTO seen VALUES (current_setting('app.tenant'), pg_current_wal_insert_lsn());
+        SET work_mem = '77MB';
+        RETURN NULL;
+    END $$",
+    "CREATE CONSTRAINT TRIGGER note AFTER INSERT ON ids INITIALLY DEFERRED
+        FOR EACH ROW WHEN (NEW.id = 2) EXECUTE FUNCTION note()",
+];
+
+async fn select(store: &dyn Store, sql: &'static str) -> Vec<Vec<Value>> {
+    let rows = store.projections().query(Statement::new(sql, ())).await;
+    rows.unwrap()
+}
+
+/// Returns a store that keeps its only connection.
+async fn with_one_connection(url: &str) -> PostgresStore {
+    let url = format!("{url}?pool_max=1&pool_idle_timeout=0&application_name=kept");
+    PostgresStore::connect(&url).await.unwrap()
+}
+
+async fn check_session(store: &dyn Store) {
+    const DUPLICATES: &str = "INSERT INTO ids VALUES (1), (1)";
+    let before = select(store, SESSION).await;
+    let created = save(store, "setup", &WITH_TRIGGER).await;
+    assert_eq!(created, SaveOutcome::Committed);
+
+    for sql in HIDDEN {
+        for (statements, rejected_at) in [
+            (vec![sql], None),
+            (vec![sql, "SELECT 1 / 0"], Some(1)),
+            (vec![DUPLICATES, sql], Some(2)),
+        ] {
+            let name = statements.concat();
+            let rejected = match save(store, &name, &statements).await {
+                SaveOutcome::Committed => None,
+                SaveOutcome::Rejected { statement, .. } => Some(statement),
+                SaveOutcome::Conflict => panic!("{name}: a conflict"),
+            };
+            assert_eq!(rejected, rejected_at, "{name}");
+            assert_eq!(select(store, SESSION).await, before, "{name}");
+        }
+        let queried = store.projections().query(Statement::new(sql, ())).await;
+        assert_eq!(queried.is_ok(), sql.starts_with("DO"), "{sql}");
+        assert_eq!(select(store, SESSION).await, before, "{sql}");
+    }
+
+    // The transaction's own statements and triggers see its changes, but its commit does not.
+    let statements = [
+        "SET LOCAL app.tenant = 'a'",
+        "SET LOCAL synchronous_commit = off",
+        "CREATE TEMP TABLE scratch AS SELECT 2 AS id",
+        "INSERT INTO ids SELECT id FROM scratch",
+    ];
+    assert_eq!(save(store, "p", &statements).await, SaveOutcome::Committed);
+    let seen = "SELECT tenant, lsn < pg_current_wal_flush_lsn() FROM seen";
+    let expected = [[Value::from("a"), Value::from(true)]];
+    assert_eq!(select(store, seen).await, expected);
+    assert_eq!(select(store, SESSION).await, before);
+    let name = select(store, "SELECT current_setting('application_name')").await;
+    assert_eq!(name, [[Value::from("kept")]]);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn session_is_restored_on_postgres() {
+    const PROCESS: &str = "SELECT pg_backend_pid()";
+    let store = with_one_connection(&postgres("session").await).await;
+    let process = select(&store, PROCESS).await;
+    check_session(&store).await;
+    assert_eq!(select(&store, PROCESS).await, process);
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn session_is_restored_behind_a_pooler() {
+    let direct = postgres("pooled_session").await;
+    let pooler = std::env::var("AKT_TEST_PGBOUNCER").unwrap();
+    let url = format!("{pooler}/{}", direct.rsplit_once('/').unwrap().1);
+    check_session(&with_one_connection(&url).await).await;
 }
 
 #[tokio::test]

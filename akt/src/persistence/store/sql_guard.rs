@@ -6,6 +6,9 @@
 //!
 //! The first words of a statement decide what it does. The databases refuse the rest themselves: a
 //! text with several statements, and a procedure or a `DO` block that ends the transaction.
+//!
+//! The PostgreSQL store also restores the session after each transaction, since a function can change it unseen.
+//! There, the check tells users that such a change would not last, which they would otherwise not notice.
 
 #![allow(dead_code, reason = "projections and both databases are optional")]
 
@@ -22,8 +25,8 @@ pub(crate) enum Dialect {
 
 const CONTROLS_TRANSACTION: &str = "akt begins and ends the transaction; remove the statement";
 const CHANGES_CONNECTION: &str = "it would change a connection that other work shares";
-const SETS_SESSION: &str = "the setting would outlast the transaction; use `SET LOCAL`";
-const LOCKS_SESSION: &str = "the lock would outlast the transaction; use `pg_advisory_xact_lock`";
+const SETS_SESSION: &str = "a setting cannot outlast the transaction; use `SET LOCAL`";
+const LOCKS_SESSION: &str = "a lock cannot outlast the transaction; use `pg_advisory_xact_lock`";
 
 const TRANSACTION_COMMANDS: &[&str] = &[
     "abort",

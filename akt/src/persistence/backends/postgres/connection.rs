@@ -8,6 +8,7 @@
 //! In both, a single statement takes one round trip.
 
 use std::collections::HashMap;
+use std::sync::OnceLock;
 
 use bytes::BytesMut;
 use futures_util::{TryStreamExt, future};
@@ -15,8 +16,8 @@ use parking_lot::Mutex;
 use tokio_postgres::types::{ToSql, Type, WrongType};
 use tokio_postgres::{Client, Error, Row, RowStream, Statement};
 
-use super::liveness;
 use super::settings::PoolMode;
+use super::{liveness, session};
 use crate::dispatch::task::TaskHandle;
 
 /// The settings with which a job runs its statements.
@@ -28,8 +29,10 @@ pub(super) enum Profile {
     Server,
 }
 
-/// Also undoes what a user's SQL has set. Behind a pooler, the default encoding is not the client's.
+/// Undoes the previous profile. Behind a pooler, the default encoding is not the client's.
 const RESET: &str = "RESET ROLE; RESET ALL; SET client_encoding = 'UTF8';";
+
+const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED";
 
 pub(super) struct Connection {
     pub(super) client: Client,
@@ -37,6 +40,8 @@ pub(super) struct Connection {
     pub(super) profile: Option<Profile>,
     /// The statements that follow `BEGIN`.
     local_settings: String,
+    /// The [saved settings](session::SAVE_SETTINGS) of a session that lasts, with [`Profile::Server`].
+    saved_settings: OnceLock<String>,
     /// Holds only akt's statements, of which there is a fixed number.
     prepared: Mutex<HashMap<String, Statement>>,
     _io: TaskHandle,
@@ -49,6 +54,7 @@ impl Connection {
             mode,
             profile: None,
             local_settings: String::new(),
+            saved_settings: OnceLock::new(),
             prepared: Mutex::default(),
             _io: io,
         }
@@ -67,11 +73,8 @@ impl Connection {
             .iter()
             .map(|setting| format!("{set} {setting}"))
             .collect();
-        let script = format!(
-            "{}; SELECT set_config('synchronous_commit', 'on', {is_local})
-            WHERE current_setting('synchronous_commit') = 'off'",
-            statements.join("; ")
-        );
+        let durability = session::require_durability(is_local);
+        let script = format!("{}; SELECT {durability}", statements.join("; "));
         if is_local {
             self.local_settings = script;
             return Ok(());
@@ -85,10 +88,31 @@ impl Connection {
 
     /// Returns the statements that start a transaction. `modes` may name another isolation level.
     pub(super) fn begin(&self, modes: &str) -> String {
-        format!(
-            "BEGIN ISOLATION LEVEL READ COMMITTED {modes}; {}",
-            self.local_settings
-        )
+        format!("{BEGIN} {modes}; {}", self.local_settings)
+    }
+
+    /// Starts a transaction, and returns a script that restores the settings that the session had before it.
+    pub(super) async fn begin_restorable(&self) -> Result<String, Error> {
+        debug_assert!(self.profile == Some(Profile::Server));
+        if let Some(restore) = self.saved_settings.get() {
+            self.client.batch_execute(&self.begin("")).await?;
+            return Ok(restore.clone());
+        }
+
+        // The local settings come last, because they would hide those of the session.
+        let save = session::SAVE_SETTINGS;
+        let script = format!("{BEGIN}; {save}; {}", self.local_settings);
+        let messages = self.client.simple_query(&script).await?;
+        let restore = session::saved_settings(&messages).to_owned();
+        if self.mode == PoolMode::Session {
+            self.saved_settings.get_or_init(|| restore.clone());
+        }
+        Ok(restore)
+    }
+
+    /// Returns the statements that apply the profile to one transaction, unless the session has it.
+    pub(super) fn local_settings(&self) -> &str {
+        &self.local_settings
     }
 
     /// Prepares one of akt's statements, if the session lasts.

@@ -177,7 +177,7 @@ pub(in crate::persistence) async fn write(
     let pool = connect(url).await?;
     let mut connection = pool.acquire().await?;
     // Returning early closes the connection, which rolls back.
-    let transaction = connection.begin("").await.map_err(failed)?;
+    let transaction = connection.begin_for_user_sql().await.map_err(failed)?;
     let client = transaction.client();
     // The first check refuses a store that is in use without blocking it. The second holds locks
     // that keep a node from adding rows.

@@ -56,6 +56,7 @@ mod pooler;
 mod projections;
 pub(in crate::persistence) mod rename;
 mod secondary;
+mod session;
 mod settings;
 mod slices;
 mod tls;

@@ -117,6 +117,13 @@ impl InUse<'_> {
         Transaction::begin(connection, namespace, &mut self.is_in_transaction, modes).await
     }
 
+    /// Starts a transaction whose commit [undoes](super::session) what users' SQL has done to the session.
+    pub(super) async fn begin_for_user_sql(&mut self) -> Result<Transaction<'_>, Error> {
+        let connection = held(&self.lease);
+        let namespace = &self.database.namespace;
+        Transaction::begin_for_user_sql(connection, namespace, &mut self.is_in_transaction).await
+    }
+
     /// Returns the connection to its pool, unless a transaction is still open.
     pub(super) fn release(mut self) {
         self.is_reusable = !self.is_in_transaction;

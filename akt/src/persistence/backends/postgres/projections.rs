@@ -75,7 +75,11 @@ impl ProjectionStore for PostgresStore {
             }
             let mut connection = self.tables.acquire().await?;
             let saved = async {
-                let transaction = connection.begin("").await?;
+                let transaction = if write.statements.is_empty() {
+                    connection.begin("").await?
+                } else {
+                    connection.begin_for_user_sql().await?
+                };
                 let is_changed = change(&transaction, &write).await?;
                 // The change has locked the table, so no restore can replace it after this check.
                 if timeline.is_some() {

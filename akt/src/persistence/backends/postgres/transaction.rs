@@ -8,6 +8,7 @@ use tokio_postgres::{Client, Error, Row, RowStream};
 
 use super::connection::Connection;
 use super::namespace::Namespace;
+use super::session;
 use super::settings::PoolMode;
 
 /// An open transaction. Unless it is committed or rolled back, its connection is closed.
@@ -18,6 +19,8 @@ pub(super) struct Transaction<'a> {
     connection: &'a Connection,
     namespace: &'a Namespace,
     is_open: &'a mut bool,
+    /// The script that restores the session's settings, if users' SQL may be committed.
+    restore: Option<String>,
 }
 
 impl<'a> Transaction<'a> {
@@ -36,6 +39,22 @@ impl<'a> Transaction<'a> {
             connection,
             namespace,
             is_open,
+            restore: None,
+        })
+    }
+
+    pub(super) async fn begin_for_user_sql(
+        connection: &'a Connection,
+        namespace: &'a Namespace,
+        is_open: &'a mut bool,
+    ) -> Result<Self, Error> {
+        *is_open = true;
+        let restore = connection.begin_restorable().await?;
+        Ok(Self {
+            connection,
+            namespace,
+            is_open,
+            restore: Some(restore),
         })
     }
 
@@ -77,6 +96,14 @@ impl<'a> Transaction<'a> {
         Ok(())
     }
 
+    /// Returns to the settings with which a transaction [for users' SQL](Self::begin_for_user_sql) began.
+    pub(super) async fn restore_settings(&self) -> Result<(), Error> {
+        debug_assert!(self.restore.is_some(), "the settings were not saved");
+        let restore = self.restore.as_deref().unwrap_or_default();
+        let script = format!("{restore}; {}", self.connection.local_settings());
+        self.client().batch_execute(&script).await
+    }
+
     /// Returns `true` if other clients may use the session after this transaction.
     pub(super) fn is_pooled(&self) -> bool {
         self.connection.mode == PoolMode::Transaction
@@ -88,17 +115,22 @@ impl<'a> Transaction<'a> {
     }
 
     pub(super) async fn commit(self) -> Result<(), Error> {
-        self.end("COMMIT").await
+        let script = self.restore.as_deref().map(session::commit);
+        let sql = script.as_deref().unwrap_or("COMMIT");
+        let result = self.client().batch_execute(sql).await;
+        match &result {
+            Ok(()) => *self.is_open = false,
+            // The script stops at an error, as of a deferred constraint, and may not have ended the transaction.
+            // If the rollback fails too, the connection is closed.
+            Err(error) if error.code().is_some() => drop(self.rollback().await),
+            Err(_) => {}
+        }
+        result
     }
 
     pub(super) async fn rollback(self) -> Result<(), Error> {
-        self.end("ROLLBACK").await
-    }
-
-    async fn end(self, sql: &str) -> Result<(), Error> {
-        let result = self.client().batch_execute(sql).await;
-        // A commit that the server refuses, as for a deferred constraint, ends the transaction too.
-        *self.is_open = result.as_ref().is_err_and(|error| error.code().is_none());
-        result
+        self.client().batch_execute(session::ROLLBACK).await?;
+        *self.is_open = false;
+        Ok(())
     }
 }
