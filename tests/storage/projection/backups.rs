@@ -85,17 +85,67 @@ async fn named_tables_are_restored_on_sqlite() {
     check_named_tables(&first, &via).await;
 }
 
-#[tokio::test]
-async fn stored_setup_that_commits_runs_in_no_import() {
-    let [(_a, source), (_b, target)] = [sqlite(), sqlite()];
-    let node = fill(&source, sales().tables(["items"])).await;
-    node.shutdown().await;
-    let commit = "UPDATE akt_projection_tables SET setup = 'COMMIT' WHERE setup LIKE 'INSERT%'";
-    execute(&source, commit);
-    let error = backup::copy(&source, &target, |_| {}).await.unwrap_err();
-    assert!(error.to_string().contains("`COMMIT` is not"), "{error}");
+/// Returns a store whose recorded setup continues with `statements`, which only version 0.1 would have run.
+async fn with_old_setup(statements: &[&str]) -> (tempfile::TempDir, String) {
+    let (folder, url) = sqlite();
+    delete_history(fill(&url, sales().tables(["items"])).await).await;
+    for (ordinal, sql) in (100_u32..).zip(statements) {
+        let sql = sql.replace('\'', "''");
+        let row = format!("('p', {ordinal}, NULL, '{sql}')");
+        execute(
+            &url,
+            &format!("INSERT INTO akt_projection_tables VALUES {row}"),
+        );
+    }
+    (folder, url)
+}
 
-    // The error's advice works, and the refused import has left nothing behind.
+async fn check_old_setup(target: &str) {
+    let (folder, source) = with_old_setup(&[
+        "COMMIT",
+        "PRAGMA synchronous = OFF",
+        "ATTACH 'missing/other.db' AS other",
+        "INSERT INTO shops SELECT * FROM other.shops",
+        "BEGIN",
+        "SAVEPOINT a",
+        "DROP TABLE items",
+        "ROLLBACK TO a",
+        "RELEASE a",
+        "SET search_path = elsewhere",
+    ])
+    .await;
+    let file = folder.path().join("store.akt");
+    backup::export(&source, &file, |_| {}).await.unwrap();
+    backup::import(&file, target, |_| {}).await.unwrap();
+    check_sales(target).await;
+}
+
+#[tokio::test]
+async fn stored_setup_with_refused_statements_is_imported_on_sqlite() {
+    let (_folder, target) = sqlite();
+    check_old_setup(&target).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn stored_setup_with_refused_statements_is_imported_on_postgres() {
+    check_old_setup(&postgres("backup_old_setup").await).await;
+}
+
+#[tokio::test]
+async fn stored_setup_cannot_end_the_transaction_of_an_import() {
+    let (_folder, target) = sqlite();
+    for (statements, cause) in [
+        (["COMMIT", "ROLLBACK"], "`ROLLBACK` is not"),
+        (["COMMIT", "DROP TABLE missing"], "no such table: missing"),
+    ] {
+        let (_folder, source) = with_old_setup(&statements).await;
+        let error = backup::copy(&source, &target, |_| {}).await.unwrap_err();
+        assert!(error.to_string().contains(cause), "{error}");
+    }
+
+    // The error's advice works, and the failed imports have left nothing behind.
+    let (_other, source) = with_old_setup(&["ROLLBACK"]).await;
     execute(
         &target,
         "CREATE TABLE shops (id INT PRIMARY KEY, sold BIGINT);

@@ -19,6 +19,7 @@ mod custom;
 mod file;
 pub(super) mod outputs;
 mod row;
+mod setup;
 pub(super) mod tables;
 
 use std::io::{self, Read, Write};

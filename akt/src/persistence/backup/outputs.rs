@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::BackupError;
 use super::tables::Row;
+use super::{BackupError, setup};
 use crate::persistence::store::manifest::{Manifest, quote, quote_table};
-use crate::persistence::store::sql_guard::{self, Dialect};
+use crate::persistence::store::sql_guard::Dialect;
 use crate::persistence::{StoreError, StoreErrorKind};
 
 #[derive(Clone)]
@@ -55,12 +55,11 @@ pub(in crate::persistence) fn not_restored(error: &StoreError) -> BackupError {
     error.with_detail(detail).into()
 }
 
-/// Fails if the setup would end the transaction of the import, or change its connection.
-pub(in crate::persistence) fn check_setup(
+/// Returns the statements that create the tables. Fails if the setup would end the transaction of the import.
+pub(in crate::persistence) fn setup_statements(
     manifest: &Manifest,
     dialect: Dialect,
-) -> Result<(), BackupError> {
-    let mut setup = manifest.setup.iter();
-    let checked = setup.try_for_each(|sql| sql_guard::check(sql, dialect));
-    checked.map_err(|reason| not_restored(&StoreError::new(StoreErrorKind::Rejected, reason)))
+) -> Result<Vec<&str>, BackupError> {
+    let chosen = setup::statements(&manifest.setup, dialect);
+    chosen.map_err(|reason| not_restored(&StoreError::new(StoreErrorKind::Rejected, reason)))
 }

@@ -179,7 +179,7 @@ fn last_of_arguments<'a>(arguments: &[&'a str]) -> Option<&'a str> {
 }
 
 /// Returns the words, the quoted texts with their quotes, and the other characters of `sql`.
-fn tokens(mut sql: &str, dialect: Dialect) -> Vec<&str> {
+pub(crate) fn tokens(mut sql: &str, dialect: Dialect) -> Vec<&str> {
     let mut tokens = Vec::new();
     loop {
         // SQLite takes a byte order mark for a space.

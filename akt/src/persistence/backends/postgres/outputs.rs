@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error};
 
-use super::dump::{copy_in, failed};
+use super::dump::{NO_TIMEOUTS, copy_in, failed};
 use super::error::classify;
 use super::projections::untyped;
 use super::transaction::Transaction;
@@ -177,9 +177,11 @@ pub(super) async fn write(
             return Err(outputs::not_empty(&name));
         }
     }
+    create_manifest_table(client).await.map_err(failed)?;
     for manifest in manifests {
         if !all_exist(client, &manifest.tables).await.map_err(failed)? {
-            outputs::check_setup(manifest, Dialect::Postgres)?;
+            let setup = outputs::setup_statements(manifest, Dialect::Postgres)?;
+            run_setup(transaction, &setup).await.map_err(failed)?;
         }
     }
     let finish = prepare(client, manifests).await.map_err(failed)?;
@@ -234,8 +236,7 @@ async fn has_rows(client: &Client, table: &str) -> Result<bool, Error> {
     Ok(exists(client, table).await? && !client.query_typed(&select, &[]).await?.is_empty())
 }
 
-/// Leaves the tables empty, and returns the script to run once they are filled.
-async fn prepare(client: &Client, manifests: &[Manifest]) -> Result<String, Error> {
+async fn create_manifest_table(client: &Client) -> Result<(), Error> {
     if client
         .query_typed(manifest::FIND_IN_POSTGRES, &[])
         .await?
@@ -244,13 +245,24 @@ async fn prepare(client: &Client, manifests: &[Manifest]) -> Result<String, Erro
         client.batch_execute(manifest::CREATE).await?;
         client.batch_execute(&owners::transfer_new()).await?;
     }
+    Ok(())
+}
+
+/// The setup's settings, such as a search path or a timeout, do not apply to the rest of the import.
+async fn run_setup(transaction: &Transaction<'_>, statements: &[&str]) -> Result<(), Error> {
+    let client = transaction.client();
+    for sql in statements {
+        // Unlike `batch_execute`, this refuses a text with several statements.
+        client.execute_typed(sql, &[]).await?;
+    }
+    transaction.restore_settings().await?;
+    client.batch_execute(NO_TIMEOUTS).await?;
+    transaction.enter_user_path().await
+}
+
+/// Leaves the tables empty, and returns the script to run once they are filled.
+async fn prepare(client: &Client, manifests: &[Manifest]) -> Result<String, Error> {
     for manifest in manifests {
-        if !all_exist(client, &manifest.tables).await? {
-            for sql in &manifest.setup {
-                // Unlike `batch_execute`, this refuses a text with several statements.
-                client.execute_typed(sql, &[]).await?;
-            }
-        }
         for statement in manifest.statements() {
             client
                 .execute_typed(statement.sql, &untyped(&statement))

@@ -105,9 +105,12 @@ pub(super) fn write(
             return Err(outputs::not_empty(&name));
         }
     }
+    db.execute_batch("PRAGMA defer_foreign_keys = ON")
+        .map_err(failed)?;
     for manifest in manifests {
         if !all_exist(db, &manifest.tables).map_err(failed)? {
-            outputs::check_setup(manifest, Dialect::Sqlite)?;
+            let setup = outputs::setup_statements(manifest, Dialect::Sqlite)?;
+            run_setup(db, &setup).map_err(failed)?;
         }
     }
     let triggers = prepare(db, manifests).map_err(failed)?;
@@ -131,21 +134,22 @@ fn has_rows(db: &Connection, table: &str) -> Result<bool> {
     Ok(!columns(db, table)?.is_empty() && db.prepare(&select)?.exists([])?)
 }
 
+fn run_setup(db: &Connection, statements: &[&str]) -> Result<()> {
+    for sql in statements {
+        // Unlike `execute`, this accepts a statement that returns rows.
+        db.prepare(sql)?.exists([])?;
+    }
+    Ok(())
+}
+
 /// Leaves the tables empty and without triggers, whose effects are among the exported rows. Returns
 /// the statements that create the triggers again.
 fn prepare(db: &Connection, manifests: &[Manifest]) -> Result<Vec<String>> {
     const NAMES: &str =
         "SELECT name FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? COLLATE NOCASE";
     const DEFINITION: &str = "SELECT sql FROM sqlite_schema WHERE type = 'trigger' AND name = ?";
-    db.execute_batch("PRAGMA defer_foreign_keys = ON")?;
     db.execute_batch(manifest::CREATE)?;
     for manifest in manifests {
-        if !all_exist(db, &manifest.tables)? {
-            for sql in &manifest.setup {
-                // Unlike `execute`, this accepts a statement that returns rows.
-                db.prepare(sql)?.exists([])?;
-            }
-        }
         for statement in manifest.statements() {
             execute_rows(db, statement.sql, &[statement.parameters.to_vec()])?;
         }
