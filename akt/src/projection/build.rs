@@ -279,35 +279,6 @@ mod tests {
     }
 
     #[test]
-    fn golden_build_from_a_time_loads() {
-        let bytes = [
-            [128].as_slice(),
-            &[0; 7],
-            &[7],
-            &[0; 7],
-            &[8],
-            &[0; 7],
-            &[1],
-        ]
-        .concat();
-        let keys = (0x80..).zip(bytes).map(|(index, byte)| [index, byte]);
-        let stored: BTreeMap<_, _> = keys.map(|key| (u16::from_be_bytes(key), 0)).collect();
-        let start = Start {
-            time: 8,
-            is_reached: true,
-        };
-        let build = Build {
-            start: Some(start),
-            ..Build::new(Generation(7), false)
-        };
-        assert_eq!(Build::take_from(&mut stored.clone()), Some(build));
-
-        let mut written = BTreeMap::new();
-        build.insert_into(&mut written);
-        assert_eq!(written, stored);
-    }
-
-    #[test]
     fn golden_build_of_a_part_loads() {
         let bytes = [[64].as_slice(), &[0; 7], &[7], &[0; 7], &[8], &[0; 7], &[9]].concat();
         let keys = (0x80..).zip(bytes).map(|(index, byte)| [index, byte]);

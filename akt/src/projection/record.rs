@@ -314,6 +314,7 @@ impl Record {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::projection::build::Start;
 
     #[test]
     fn golden_file_with_an_executable_is_read_and_written() {
@@ -327,6 +328,29 @@ mod tests {
         let executable = (NODE.to_owned(), AppVersion(0xfedc_ba98_7654_3210));
         assert_eq!(control.runners, BTreeSet::from([NODE.to_owned()]));
         assert_eq!(control.executables, BTreeMap::from([executable]));
+        assert_eq!(control.encode().unwrap(), stored);
+    }
+
+    #[test]
+    fn golden_file_with_a_start_time_is_read_and_written() {
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../tests/compat/projection-start-1.bin"
+        );
+        let stored = std::fs::read(path).unwrap();
+        let start = Start {
+            time: 8,
+            is_reached: true,
+        };
+        let build = Build {
+            start: Some(start),
+            ..Build::new(Generation(7), false)
+        };
+        let control = Control {
+            build: Some(build),
+            ..Control::default()
+        };
+        assert_eq!(Control::decode(&stored).unwrap(), control);
         assert_eq!(control.encode().unwrap(), stored);
     }
 }

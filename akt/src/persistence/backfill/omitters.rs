@@ -193,3 +193,36 @@ pub(crate) async fn query(
     }
     Ok(Omitters::Possible)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::persistence::MemoryStore;
+
+    /// Each line of the file has the record's name and data: first a process's, then the query that replaces it.
+    #[tokio::test]
+    async fn record_matches_its_golden_file() {
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../tests/compat/backfill-omitters-1.txt"
+        );
+        let golden = std::fs::read_to_string(path).unwrap();
+        let parse = |line: &str| {
+            let (name, data) = line.split_once(' ').unwrap();
+            (Bytes::from(name.to_owned()), Bytes::from(data.to_owned()))
+        };
+        let records: Vec<_> = golden.lines().map(parse).collect();
+        let (name, present) = records[0].clone();
+        assert_eq!(present, PRESENT);
+
+        let store: &dyn Store = &MemoryStore::new();
+        let kind = KindId(0xab);
+        let written = passes::put_record(store, name, present, |_| false).await;
+        written.unwrap();
+        let row = passes::row(store).await.unwrap();
+        let found = query(store, &row, kind, &mut None).await.unwrap();
+        assert!(matches!(found, Omitters::Possible));
+        let stored = store.find(vec![record_id(kind)]).await.unwrap().remove(0);
+        assert_eq!((stored.name, stored.data), records[1]);
+    }
+}
