@@ -74,7 +74,7 @@ impl ReplicatorBuilder {
 
     /// Computes `Majority` and `All` over at least this many replicas, even if fewer are known.
     ///
-    /// This keeps a node that starts in isolation from being its own majority. The default is 1.
+    /// This keeps the nodes of a newly formed cluster from being a majority of only themselves. The default is 1.
     pub fn min_replicas(mut self, count: usize) -> Self {
         self.config.min_replicas = count;
         self

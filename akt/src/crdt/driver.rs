@@ -338,7 +338,7 @@ impl Service for Driver {
         system.count(Measure::CRDT_BYTES_RECEIVED, "", chunk.len());
         self.with(|core| {
             if core.links.contains_key(&from) {
-                core.replica.receive(from, chunk);
+                core.replica.receive(from, chunk, self.now());
             } else {
                 core.replica.receive_departed(from, chunk)?;
             }

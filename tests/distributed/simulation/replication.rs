@@ -184,3 +184,45 @@ fn forgetting_replaced_replicas_restores_the_majority() {
     assert_eq!(forget(&sim).len(), 3);
     increment(&mut sim, 0).unwrap();
 }
+
+/// Starts five replicas, takes three away with `remove`, and restarts node 1.
+fn restart_one_of_the_last_two(remove: fn(&mut Simulation)) -> Simulation {
+    let mut sim = Simulation::new(seed(), 5, |_, node| node.replicator(|data| data));
+    sim.start_all();
+    sim.run_for(SECOND);
+    remove(&mut sim);
+    sim.start(1);
+    sim.run_until("it has started", |sim| sim.node(1).is_some());
+    sim
+}
+
+#[test]
+fn node_that_restarts_in_a_minority_counts_the_other_side() {
+    let before_they_are_down: fn(&mut Simulation) = |sim| sim.partition(&[0, 1]);
+    let after_they_are_down: fn(&mut Simulation) = |sim| {
+        sim.partition(&[0, 1]);
+        sim.run_until("they are down", |sim| {
+            sim.node(0).unwrap().cluster().members().len() == 2
+        });
+    };
+    for partition in [before_they_are_down, after_they_are_down] {
+        let mut sim = restart_one_of_the_last_two(partition);
+        let error = CrdtError::NotReached {
+            acknowledged: 2,
+            required: 3,
+        };
+        assert_eq!(increment(&mut sim, 1), Err(error));
+
+        sim.heal();
+        sim.start_all();
+        increment(&mut sim, 1).unwrap();
+    }
+}
+
+#[test]
+fn node_that_restarts_after_a_scale_down_counts_only_the_rest() {
+    let mut sim = restart_one_of_the_last_two(|sim| (2..5).for_each(|node| sim.shutdown(node)));
+    let data = sim.node(1).unwrap().replicator().unwrap();
+    assert_eq!(data.replicas().len(), 2);
+    increment(&mut sim, 1).unwrap();
+}

@@ -62,7 +62,9 @@ impl Cache {
                 is_used && !matches!(purpose, Purpose::Write(_))
             }
             Message::Pull { purpose, .. } => matches!(purpose, Purpose::Write(_)),
-            Message::Ack(_) | Message::Barrier { .. } | Message::Full(_) => true,
+            Message::Ack(_) | Message::Barrier { .. } | Message::Full(_) | Message::Replicas(_) => {
+                true
+            }
             Message::Offer { .. } | Message::Digests { .. } | Message::Discarded(_) => false,
         }
     }

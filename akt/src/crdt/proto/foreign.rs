@@ -208,7 +208,7 @@ impl Foreign {
                     replica.discarded_elsewhere.insert(name.to_owned());
                 }
             }
-            Message::Barrier { .. } | Message::Full(_) => {}
+            Message::Barrier { .. } | Message::Full(_) | Message::Replicas(_) => {}
         }
         None
     }

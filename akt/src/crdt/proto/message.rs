@@ -1,12 +1,14 @@
 //! The messages between replicas. Each is length-prefixed, so that unknown ones can be skipped.
 
 use std::borrow::Cow;
+use std::time::Duration;
 
 use bytes::BufMut;
 
 use crate::cluster::service::framing::{Reader, put_bytes, put_len};
 use crate::crdt::proto::dots::Context;
 use crate::crdt::proto::state::{Origin, State};
+use crate::remote::NodeId;
 
 /// The request that a `Pull` and its `Delta` belong to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,6 +56,8 @@ pub(super) enum Message<'a> {
     Full(&'a str),
     /// Tells another datacenter that the tombstone that it sent has been discarded here.
     Discarded(&'a str),
+    /// The other replicas that the sender counts, each with the last time at which it was not down.
+    Replicas(Vec<(NodeId, Duration)>),
 }
 
 fn put_header(out: &mut Vec<u8>, tag: u8, name: &str, purpose: Purpose) {
@@ -79,6 +83,20 @@ fn purpose(input: &mut Reader<'_>) -> Option<Purpose> {
 
 fn origin(input: &mut Reader<'_>) -> Option<Origin> {
     input.u128().map(Origin)
+}
+
+fn put_replica(out: &mut Vec<u8>, node: NodeId, last_up: Duration) {
+    put_bytes(out, node.addr.to_string());
+    out.put_u64_le(node.incarnation);
+    out.put_u64_le(u64::try_from(last_up.as_millis()).unwrap_or(u64::MAX));
+}
+
+fn replica(input: &mut Reader<'_>) -> Option<(NodeId, Duration)> {
+    let node = NodeId {
+        addr: input.str()?.parse().ok()?,
+        incarnation: input.u64()?,
+    };
+    Some((node, Duration::from_millis(input.u64()?)))
 }
 
 impl<'a> Message<'a> {
@@ -137,6 +155,13 @@ impl<'a> Message<'a> {
                 out.put_u8(7);
                 put_bytes(&mut out, name);
             }
+            Self::Replicas(replicas) => {
+                out.put_u8(8);
+                put_len(&mut out, replicas.len());
+                for &(node, last_up) in replicas {
+                    put_replica(&mut out, node, last_up);
+                }
+            }
         }
         out
     }
@@ -172,6 +197,7 @@ impl<'a> Message<'a> {
             },
             6 => Self::Full(input.str()?),
             7 => Self::Discarded(input.str()?),
+            8 => Self::Replicas(input.list(replica)?),
             _ => return None,
         })
     }

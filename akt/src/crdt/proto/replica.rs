@@ -6,6 +6,7 @@
 //! | Acknowledged write | `Offer`, then `Pull` and `Delta` if the digests differ, then `Ack` |
 //! | Read | `Pull`, `Delta` |
 //! | Anti-entropy | `Digests` of the root, branches and leaves, then `Offer`, `Pull`, `Delta` |
+//! | Start and shutdown | An anti-entropy round with a `Barrier`, whose first reply follows `Replicas` |
 //!
 //! An `Ack` covers the writer's whole state of the key, because a delta can depend on earlier ones.
 //!
@@ -474,7 +475,7 @@ impl Replica {
     }
 
     /// Handles a chunk from a live member.
-    pub(crate) fn receive(&mut self, from: NodeId, chunk: &[u8]) {
+    pub(crate) fn receive(&mut self, from: NodeId, chunk: &[u8], now: Duration) {
         self.connect(from);
         self.roster.confirm(from);
         let batch = self
@@ -484,7 +485,7 @@ impl Replica {
         let mut input = Reader(batch.as_deref().unwrap_or_default());
         while let Some(bytes) = input.bytes() {
             match Message::decode(bytes) {
-                Some(message) if self.admits(&message) => self.handle(from, message),
+                Some(message) if self.admits(&message) => self.handle(from, message, now),
                 Some(_) => {}
                 None => self.roster.dropped += 1,
             }
@@ -514,7 +515,16 @@ impl Replica {
         }
     }
 
-    fn handle(&mut self, from: NodeId, message: Message<'_>) {
+    /// Counts the replicas that a peer counts, except those that this node has seen leave.
+    fn count_unmet(&mut self, replicas: Vec<(NodeId, Duration)>) {
+        for (node, last_up) in replicas {
+            if !self.departed.iter().any(|(departed, _)| *departed == node) {
+                self.roster.add_unmet(node, last_up);
+            }
+        }
+    }
+
+    fn handle(&mut self, from: NodeId, message: Message<'_>, now: Duration) {
         let reply = match message {
             Message::Delta {
                 name,
@@ -559,10 +569,18 @@ impl Replica {
             | Message::Barrier {
                 hops: ROUND_HOPS, ..
             } if !self.roster.is_available(from) => return,
-            Message::Barrier { request, hops } => Message::Barrier {
-                request,
-                hops: hops - 1,
-            },
+            Message::Barrier { request, hops } => {
+                // The list precedes the barrier, so a node has it before its start completes.
+                if hops == ROUND_HOPS {
+                    let replicas = self.roster.counted_for(from, now);
+                    self.roster.send(&[from], &Message::Replicas(replicas));
+                }
+                Message::Barrier {
+                    request,
+                    hops: hops - 1,
+                }
+            }
+            Message::Replicas(replicas) => return self.count_unmet(replicas),
             Message::Digests { first, digests } => return self.compare(from, first, digests),
             Message::Full(name) => return self.refuse(name),
             Message::Discarded(_) => return,

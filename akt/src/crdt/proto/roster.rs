@@ -1,7 +1,8 @@
 //! The other replicas: which ones count toward a consistency level, and which can be reached.
 //!
 //! A replica that is down keeps counting for a while. Otherwise, both sides of a partition would
-//! have a majority as soon as they marked each other down.
+//! have a majority as soon as they marked each other down. A node that starts on one side never meets the
+//! other side, so it also counts the replicas that its peers count.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -122,6 +123,28 @@ impl Roster {
                 status,
             },
         );
+    }
+
+    /// Returns the replicas that `peer` should count too, each with the last time at which it was not down.
+    pub(super) fn counted_for(&self, peer: NodeId, now: Duration) -> Vec<(NodeId, Duration)> {
+        let others = self.peers.values();
+        others
+            .filter(|other| other.node.addr != peer.addr)
+            .filter_map(|other| match other.status {
+                Status::DownSince(since) => Some((other.node, since)),
+                // A member that is not confirmed may turn out to run no replicator.
+                Status::Connected(_) => other.confirmed.is_some().then_some((other.node, now)),
+            })
+            .collect()
+    }
+
+    /// Counts a replica that a peer has reported as one that is down, unless its address is known.
+    pub(super) fn add_unmet(&mut self, node: NodeId, last_up: Duration) {
+        self.peers.entry(node.addr).or_insert(Peer {
+            node,
+            confirmed: None,
+            status: Status::DownSince(last_up),
+        });
     }
 
     /// Records that the member runs a replicator.

@@ -303,7 +303,7 @@ fn corrupt_chunks_are_counted_without_a_panic() {
         for index in 0..chunk.len() {
             let mut corrupt = chunk.clone();
             corrupt[index] = sim.rng.next_u64().to_le_bytes()[0];
-            sim.replicas[1].receive(from, &corrupt);
+            sim.replicas[1].receive(from, &corrupt, sim.now);
         }
         assert!(sim.replicas[1].roster.dropped > 0);
     }

@@ -169,7 +169,7 @@ impl Sim {
         if let (Some(a), Some(b)) = (index(from), index(to))
             && self.can_reach(a, b)
         {
-            self.replicas[b].receive(from, &chunk);
+            self.replicas[b].receive(from, &chunk, self.now);
         }
         self.collect();
     }
