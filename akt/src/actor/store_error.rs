@@ -82,6 +82,8 @@ pub enum StoreErrorKind {
     Taken,
     /// A unique value cannot be claimed until its index has been built.
     IndexIncomplete,
+    /// Events of an entity were deleted before a query has read them. The query continues after them.
+    EventsDeleted,
 }
 
 impl StoreError {
@@ -268,6 +270,7 @@ impl fmt::Display for StoreError {
             StoreErrorKind::Config => "invalid persistence configuration",
             StoreErrorKind::NewerRelease => "this node must be upgraded to read a stored record",
             StoreErrorKind::Rewound => "the store went back in time",
+            StoreErrorKind::EventsDeleted => "the query has missed deleted events",
             StoreErrorKind::Taken => "another grain has this value of a unique index",
             StoreErrorKind::IndexIncomplete => {
                 "a unique index is incomplete, and nothing was written"

@@ -118,10 +118,7 @@ fn read<G: Grain + EventSourced>(
     check: Option<Arc<RedactionCheck>>,
 ) -> BoxStream<'static, Result<Item, Problem>> {
     let feed = Feed::<G::Key, G::Event>::events::<G>();
-    let events = match query {
-        Query::History => feed.entity_history(system, key, after),
-        Query::Live => feed.entity_live(system, key, after),
-    };
+    let events = feed.remaining_events(system, key, after, query == Query::Live);
     let items = events.filter_map(move |event| {
         ready(match event {
             Ok(event) => Some(event_item(event.number, &event.value, check.as_deref())),

@@ -8,7 +8,8 @@ use futures_util::{FutureExt, StreamExt};
 use super::operation::Item;
 use super::problem::Problem;
 use crate::persistence::journal::Journal;
-use crate::persistence::store::{EntityId, bounded};
+use crate::persistence::store::EntityId;
+use crate::projection::gap;
 use crate::system::ActorSystem;
 
 type Items = BoxStream<'static, Result<Item, Problem>>;
@@ -54,12 +55,6 @@ fn gaps_between(mut seen: u64, events: Items) -> Items {
 /// If the store cannot tell, the next event shows it.
 async fn last_if_all_deleted(journal: Arc<Journal>, entity: EntityId, after: u64) -> Option<u64> {
     let store = &*journal.connect().await.ok()?.store;
-    // The row is read first, so that an event which is written in between does not count as deleted.
-    let rows = store.list(&entity.kind, &entity.key, 1);
-    let row = bounded(rows).await.ok()?.pop()?;
-    if row.key != entity.key || row.last_event <= after {
-        return None;
-    }
-    let remaining = bounded(store.events(&entity, after, 1)).await.ok()?;
-    remaining.is_empty().then_some(row.last_event)
+    let last = gap::last_if_all_deleted(store, &entity, after).await;
+    last.ok().flatten()
 }

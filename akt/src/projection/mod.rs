@@ -21,6 +21,7 @@ mod build;
 mod builder;
 mod error;
 mod feed;
+pub(crate) mod gap;
 mod handle;
 mod handler;
 mod heads;

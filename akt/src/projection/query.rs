@@ -6,6 +6,7 @@ use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt, future};
 
 use super::build::KeySuffix;
+use super::gap;
 use super::heads::Heads;
 use super::page::{self, position, set_position};
 use super::rewind::{self, Marks};
@@ -24,8 +25,12 @@ use crate::wire::GrainKey;
 /// The result of a query. It reads from the store only when it is polled.
 ///
 /// An event that cannot be decoded yields [`Corrupt`] or [`NewerRelease`], and the stream
-/// continues. Any other error ends it. A live query retries transient errors instead, and ends
-/// when its system begins to shut down.
+/// continues, as it does after [`EventsDeleted`]. Any other error ends it. A live query retries
+/// transient errors instead, and ends when its system begins to shut down.
+///
+/// A query of one entity yields [`EventsDeleted`] in place of the events that `keep_events`, a deletion or an
+/// erasure has removed before it has read them. A live query does so when it finds the next event. A query after
+/// event 0 begins with the first event that remains. A query of state changes skips the outdated ones without an error.
 ///
 /// If the store loses events that the query has passed, new ones take their positions. Rather than
 /// skip those, the stream ends with [`Rewound`]. So does one whose [`Offset`] is past the last event,
@@ -36,6 +41,7 @@ use crate::wire::GrainKey;
 /// all.
 ///
 /// [`Corrupt`]: crate::persistence::StoreErrorKind::Corrupt
+/// [`EventsDeleted`]: crate::persistence::StoreErrorKind::EventsDeleted
 /// [`NewerRelease`]: crate::persistence::StoreErrorKind::NewerRelease
 /// [`Rewound`]: crate::persistence::StoreErrorKind::Rewound
 pub type EventStream<K, T> = BoxStream<'static, Result<Event<K, T>, StoreError>>;
@@ -71,24 +77,56 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
     /// ```
     pub fn entity_history(self, system: &ActorSystem, key: &K, after: u64) -> EventStream<K, T> {
         let cursor = self.entity(key).map(|id| Cursor::Entity(id, after));
-        self.stream(system, cursor, false)
+        self.stream(system, cursor, false, self.gaps())
     }
 
     /// Like [`entity_history`](Self::entity_history), but then waits for new events.
     pub fn entity_live(self, system: &ActorSystem, key: &K, after: u64) -> EventStream<K, T> {
         let cursor = self.entity(key).map(|id| Cursor::Entity(id, after));
-        self.stream(system, cursor, true)
+        self.stream(system, cursor, true, self.gaps())
+    }
+
+    /// Streams the events of one entity, for a caller that reports the deleted ones itself.
+    #[cfg(feature = "http")]
+    pub(crate) fn remaining_events(
+        self,
+        system: &ActorSystem,
+        key: &K,
+        after: u64,
+        is_live: bool,
+    ) -> EventStream<K, T> {
+        let cursor = self.entity(key).map(|id| Cursor::Entity(id, after));
+        self.stream(system, cursor, is_live, Gaps::Skipped)
+    }
+
+    fn gaps(self) -> Gaps {
+        // A state change replaces the earlier ones, so a reader that misses those loses nothing.
+        if self.reads_states {
+            Gaps::Skipped
+        } else {
+            Gaps::Reported
+        }
     }
 
     /// Streams the events of all entities after `offset`, in order per entity. Ends after those that
     /// existed at the first poll.
     pub fn history(self, system: &ActorSystem, offset: Offset) -> EventStream<K, T> {
-        self.stream(system, Ok(Cursor::Kind(offset.0.into())), false)
+        self.stream(
+            system,
+            Ok(Cursor::Kind(offset.0.into())),
+            false,
+            Gaps::Skipped,
+        )
     }
 
     /// Like [`history`](Self::history), but then waits for new events.
     pub fn live(self, system: &ActorSystem, offset: Offset) -> EventStream<K, T> {
-        self.stream(system, Ok(Cursor::Kind(offset.0.into())), true)
+        self.stream(
+            system,
+            Ok(Cursor::Kind(offset.0.into())),
+            true,
+            Gaps::Skipped,
+        )
     }
 
     fn stream(
@@ -96,9 +134,10 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
         system: &ActorSystem,
         cursor: Result<Cursor, StoreError>,
         is_live: bool,
+        gaps: Gaps,
     ) -> EventStream<K, T> {
         let stored = match cursor {
-            Ok(cursor) => Reader::stream(system, self.kind, cursor, is_live),
+            Ok(cursor) => Reader::stream(system, self.kind, cursor, is_live, gaps),
             Err(error) => return stream::iter([Err(error)]).boxed(),
         };
         let system = system.clone();
@@ -110,6 +149,13 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
         };
         stored.try_filter_map(decode).boxed()
     }
+}
+
+/// What a query does about the events that were deleted before it has read them.
+#[derive(Clone, Copy)]
+enum Gaps {
+    Reported,
+    Skipped,
 }
 
 enum Cursor {
@@ -134,6 +180,7 @@ struct Reader {
     journal: Arc<Journal>,
     kind: &'static str,
     cursor: Cursor,
+    gaps: Gaps,
     /// The subscription of a live query.
     live: Option<Heads>,
     /// The further subscription of a live query of one entity.
@@ -151,6 +198,7 @@ impl Reader {
         kind: &'static str,
         cursor: Cursor,
         is_live: bool,
+        gaps: Gaps,
     ) -> BoxStream<'static, Result<store::Event, StoreError>> {
         let wakeups = match &cursor {
             Cursor::Entity(id, _) if is_live => Some(Wakeups::subscribe(system, kind, id.clone())),
@@ -160,6 +208,7 @@ impl Reader {
             journal: Journal::of(system),
             kind,
             cursor,
+            gaps,
             live: is_live.then(|| Heads::subscribe(system, kind)),
             wakeups,
             heads: None,
@@ -167,9 +216,8 @@ impl Reader {
             reads: 0,
         });
         let pages = stream::try_unfold(reader, |mut reader| async move {
-            let events = reader.next().await?;
-            let events = events.map(|events| stream::iter(events.into_iter().map(Ok)));
-            Ok::<_, StoreError>(events.map(|events| (events, reader)))
+            let items = reader.next_items().await?;
+            Ok::<_, StoreError>(items.map(|items| (stream::iter(items), reader)))
         });
         let events = pages.try_flatten();
         if is_live {
@@ -177,6 +225,38 @@ impl Reader {
         } else {
             events.boxed()
         }
+    }
+
+    /// Returns the next events, with an error for each gap that is to be reported.
+    async fn next_items(
+        &mut self,
+    ) -> Result<Option<Vec<Result<store::Event, StoreError>>>, StoreError> {
+        let (&Cursor::Entity(_, seen), Gaps::Reported) = (&self.cursor, self.gaps) else {
+            let events = self.next().await?;
+            return Ok(events.map(|events| events.into_iter().map(Ok).collect()));
+        };
+        if let Some(events) = self.next().await? {
+            return Ok(Some(gap::insert_errors(seen, events)));
+        }
+        let error = self.pass_final_gap().await.map_err(StoreError::unwritten)?;
+        Ok(error.map(|error| vec![Err(error)]))
+    }
+
+    /// Moves past the deleted events at the end of an entity's history, and returns their error.
+    async fn pass_final_gap(&mut self) -> Result<Option<StoreError>, StoreError> {
+        let Cursor::Entity(id, after) = &mut self.cursor else {
+            return Ok(None);
+        };
+        let seen = *after;
+        if seen == 0 {
+            return Ok(None);
+        }
+        let store = &*self.journal.connect().await?.store;
+        let Some(last) = gap::last_if_all_deleted(store, id, seen).await? else {
+            return Ok(None);
+        };
+        *after = last;
+        Ok(Some(gap::deleted(id, seen, last)))
     }
 
     async fn next(&mut self) -> Result<Option<Vec<store::Event>>, StoreError> {

@@ -1,7 +1,8 @@
-//! Rebuilds and new projections after events were deleted.
+//! Rebuilds, new projections and queries after events were deleted.
 
-use akt::persistence::StoreSource;
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
+use akt::persistence::{StoreError, StoreSource};
+use futures_util::stream::BoxStream;
 
 use crate::projection::fixtures::*;
 use crate::projection::sql::postgres;
@@ -56,6 +57,73 @@ async fn is_refused(projection: &ProjectionHandle) -> bool {
         Err(ProjectionError::HistoryDeleted { .. }) => true,
         Err(error) => panic!("{error}"),
     }
+}
+
+/// Returns the number of each event, and the range that each `EventsDeleted` names.
+async fn outline<K, T>(events: BoxStream<'_, Result<Event<K, T>, StoreError>>) -> Vec<String> {
+    let items = events.map(|item| match item {
+        Ok(event) => event.number.to_string(),
+        Err(error) => {
+            assert_eq!(error.kind(), StoreErrorKind::EventsDeleted, "{error}");
+            let text = error.to_string();
+            let (_, range) = text.split_once("has events ").unwrap();
+            range.split_once(';').unwrap().0.to_owned()
+        }
+    });
+    soon(items.collect::<Vec<_>>()).await
+}
+
+#[tokio::test(start_paused = true)]
+async fn entity_query_reports_the_deleted_events_that_it_has_missed() {
+    let node = builder("memory:").grain::<Meter>().start().await.unwrap();
+    for _ in 0..11 {
+        node.grain::<Meter>(1).add(1).await.unwrap();
+    }
+    let meters = Feed::events::<Meter>();
+    for (after, expected) in [
+        (3, &["4 to 9", "10", "11"][..]),
+        (8, &["9 to 9", "10", "11"][..]),
+        (9, &["10", "11"][..]),
+        (0, &["10", "11"][..]),
+    ] {
+        let history = meters.entity_history(node.system(), &1, after);
+        assert_eq!(outline(history).await, expected);
+        let live = meters.entity_live(node.system(), &1, after);
+        assert_eq!(outline(live.take(expected.len()).boxed()).await, expected);
+    }
+
+    // No event remains to show the gap, until the grain is used again.
+    let history = |after| outline(accounts().entity_history(node.system(), &"a".into(), after));
+    deposit(&node, "a", [1, 2, 3]).await;
+    let mut live = accounts().entity_live(node.system(), &"a".into(), 0);
+    assert_eq!(outline((&mut live).take(3).boxed()).await, ["1", "2", "3"]);
+    deposit(&node, "a", [4]).await;
+    node.grain::<Account>("a".into()).close().await.unwrap();
+    assert_eq!(history(1).await, ["2 to 4"]);
+    deposit(&node, "a", [5]).await;
+    assert_eq!(history(1).await, ["2 to 4", "5"]);
+    assert_eq!(outline(live.take(2).boxed()).await, ["4 to 4", "5"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn entity_query_that_has_missed_nothing_reports_no_deletion() {
+    let node = builder("memory:").start().await.unwrap();
+    let history = |after| outline(accounts().entity_history(node.system(), &"a".into(), after));
+    deposit(&node, "a", [1, 2]).await;
+    node.grain::<Account>("a".into()).close().await.unwrap();
+    for after in [0, 2, 7] {
+        assert!(history(after).await.is_empty());
+    }
+    deposit(&node, "a", [3]).await;
+    for after in [0, 2] {
+        assert_eq!(history(after).await, ["3"]);
+    }
+
+    for text in ["a", "b", "c"] {
+        node.grain::<Label>(1).set(Some(text.into())).await.unwrap();
+    }
+    let states = Feed::states::<Label>().entity_history(node.system(), &1, 1);
+    assert_eq!(outline(states).await, ["3"]);
 }
 
 async fn check_keep_events(node: &Node) {

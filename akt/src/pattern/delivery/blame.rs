@@ -54,6 +54,7 @@ fn is_store_outage(error: &StoreError) -> bool {
         StoreErrorKind::Rejected
         | StoreErrorKind::KeyReused
         | StoreErrorKind::ReplyNotKept
+        | StoreErrorKind::EventsDeleted
         | StoreErrorKind::Taken => false,
     }
 }
