@@ -201,6 +201,12 @@ impl Mailer {
         }
         gateway(&ctx.system(), Trouble::Cause).map_err(io::Error::other)
     }
+
+    #[handler]
+    pub async fn charge_and_fail(&mut self, wallet: WalletRef) -> Result<(), GatewayError> {
+        wallet.charge().await.unwrap();
+        Err(GatewayError::Down)
+    }
 }
 
 /// What a handler does before it meets a cause.
@@ -218,6 +224,7 @@ enum Earlier {
     AskBehindARefusal,
     AskBehindARead,
     AskBehindAPlainActor,
+    AskBehindAPlainActorsOutage,
     Ask,
     AskBehindAGrain,
     TellBehindAGrain,
@@ -304,6 +311,10 @@ impl Order {
                 let mailer = ctx.system().spawn(Mailer).await?;
                 mailer.mail(Some(wallet)).await?;
             }
+            Earlier::AskBehindAPlainActorsOutage => {
+                let mailer = ctx.system().spawn(Mailer).await?;
+                mailer.charge_and_fail(wallet).await?;
+            }
             Earlier::Ask => wallet.charge().await?,
             Earlier::AskBehindAGrain => ctx.grain::<Relay>(1).charge_and_mail(false).await?,
             Earlier::TellBehindAGrain => ctx.grain::<Relay>(1).charge_and_mail(true).await?,
@@ -317,9 +328,15 @@ impl Order {
     pub async fn charge_and_call(
         &mut self,
         trouble: Trouble,
+        is_keyed: bool,
         ctx: &Ctx<Self>,
     ) -> Result<(), GatewayError> {
-        ctx.grain::<Wallet>(1).charge().await.unwrap();
+        let wallet = ctx.grain::<Wallet>(1);
+        if is_keyed {
+            wallet.charge().idempotency_key("k").await.unwrap();
+        } else {
+            wallet.charge().await.unwrap();
+        }
         gateway(&ctx.system(), trouble)
     }
 
@@ -490,23 +507,29 @@ async fn each_error_in_each_wrapper_by_each_way() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_the_status_503_lets_a_retry_repeat_an_ask() {
-    for (trouble, charges) in [(Trouble::Internal, 1), (Trouble::Retryable, 2)] {
-        let (node, _) = host().await;
-        for _ in 0..2 {
-            let ask = node
-                .grain::<Order>(1)
-                .charge_and_call(trouble)
-                .idempotency_key("k")
-                .await;
-            ask.unwrap_err();
+async fn declared_error_is_retried_only_if_that_doubles_no_ask() {
+    for trouble in [Trouble::Internal, Trouble::Retryable] {
+        for is_keyed in [false, true] {
+            let cell = format!("{trouble:?}, keyed: {is_keyed}");
+            let (node, outage) = host().await;
+            let order = node.grain::<Order>(1);
+            let ask = || {
+                order
+                    .charge_and_call(trouble, is_keyed)
+                    .idempotency_key("pay")
+            };
+
+            let error = ask().await.unwrap_err();
+            let is_done = matches!(error, AskError::ReplyNotSent(_));
+            assert_eq!(is_done, !is_keyed, "{cell}: {error:?}");
+            let is_retryable = is_keyed && trouble == Trouble::Retryable;
+            assert_eq!(error.is_transient(), is_retryable, "{cell}: {error:?}");
+
+            outage.is_over.store(true, SeqCst);
+            assert_eq!(ask().await.is_ok(), is_keyed, "{cell}");
+            assert_eq!(node.grain::<Wallet>(1).charges().await, Ok(1), "{cell}");
+            node.shutdown().await;
         }
-        assert_eq!(
-            node.grain::<Wallet>(1).charges().await,
-            Ok(charges),
-            "{trouble:?}"
-        );
-        node.shutdown().await;
     }
 }
 
@@ -525,6 +548,7 @@ async fn handler_is_retried_only_if_that_doubles_no_ask() {
         (AskBehindARefusal, false, 1),
         (AskBehindARead, false, 1),
         (AskBehindAPlainActor, false, 1),
+        (AskBehindAPlainActorsOutage, false, 1),
         (Ask, false, 1),
         (AskBehindAGrain, false, 1),
         (TellBehindAGrain, false, 1),

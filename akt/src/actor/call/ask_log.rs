@@ -51,7 +51,7 @@ struct Calls {
     count: u64,
     /// The asks that have no outcome yet.
     open: BTreeMap<u64, &'static str>,
-    last_unknown: Option<Entry>,
+    /// The last call that has ended, and has or may have taken effect.
     last_with_effect: Option<Entry>,
 }
 
@@ -67,22 +67,12 @@ impl HandlerAsks {
         Self { log, first }
     }
 
-    /// Returns the method of an ask whose outcome is unknown.
-    pub(crate) fn unknown(&self) -> Option<&'static str> {
-        let calls = self.log.0.lock();
-        let open = calls.open.last_key_value().map(|(n, method)| (*n, *method));
-        self.own(open.max(calls.last_unknown))
-    }
-
     /// Returns the method of a call that has, or may have, taken effect.
     pub(crate) fn effective(&self) -> Option<&'static str> {
-        let last = self.log.0.lock().last_with_effect;
-        self.own(last).or_else(|| self.unknown())
-    }
-
-    fn own(&self, entry: Option<Entry>) -> Option<&'static str> {
-        let (_, method) = entry.filter(|(number, _)| *number >= self.first)?;
-        Some(method)
+        let calls = self.log.0.lock();
+        let open = calls.open.last_key_value().map(|(n, method)| (*n, *method));
+        let (number, method) = open.max(calls.last_with_effect)?;
+        (number >= self.first).then_some(method)
     }
 }
 
@@ -213,16 +203,18 @@ impl Drop for LoggedAsk {
         let Some(number) = self.number else { return };
         // An actor can ask itself, so its log must be read before this one is locked.
         let nested = self.nested.as_ref().and_then(HandlerAsks::effective);
-        let effect = nested.map_or(self.effect, |_| Effect::Always);
+        let has_own_effect = match self.fate {
+            Fate::Unknown => true,
+            Fate::Handled => self.effect != Effect::OnlyIfUnfinished,
+            Fate::Refused => self.effect == Effect::Always,
+            Fate::NotHandled => false,
+        };
 
         let calls = &mut *self.log.0.lock();
         calls.open.remove(&number);
-        let last = match (self.fate, effect) {
-            (Fate::Unknown, _) => &mut calls.last_unknown,
-            (Fate::Handled, Effect::UnlessRefused | Effect::Always)
-            | (Fate::Refused, Effect::Always) => &mut calls.last_with_effect,
-            (Fate::Handled | Fate::Refused | Fate::NotHandled, _) => return,
-        };
-        *last = (*last).max(Some((number, self.method)));
+        // A plain actor reports a retryable or internal error even after an ask that has taken effect.
+        if has_own_effect || nested.is_some() {
+            calls.last_with_effect = calls.last_with_effect.max(Some((number, self.method)));
+        }
     }
 }

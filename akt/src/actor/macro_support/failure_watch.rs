@@ -4,9 +4,8 @@
 //! whose error type can hold a failure is wrapped, even for a tell.
 //!
 //! A failure is *declared* if the error itself is a variant with the status 500 or 503. Any other is found inside
-//! the error, and only for a grain or a durable actor, whose calls may be retried. Since its author has not asked
-//! for a retry, there is none if the handler's [log](HandlerAsks) has a call that would take effect again. Not even
-//! a declared failure is retried after an ask whose outcome is unknown.
+//! the error, and only for a grain or a durable actor, whose calls may be retried. No failure of such an actor is
+//! retried if the handler's [log](HandlerAsks) has a call that would take effect again.
 
 use std::convert::Infallible;
 
@@ -85,22 +84,16 @@ struct Found {
 /// Without a `log`, only a declared failure counts.
 fn find<E: Wire>(error: &E, log: Option<&HandlerAsks>) -> Option<Found> {
     let inside = log.and_then(|_| failure_inside(error));
-    let (failure, unsafe_ask) = match error.declared_failure() {
+    let failure = match error.declared_failure() {
         Some(mut failure) => {
-            // Only the status 503 says that the author expects a retry.
-            let unsafe_ask = if failure.is_retryable {
-                HandlerAsks::unknown
-            } else {
-                HandlerAsks::effective
-            };
             failure.is_retryable |= inside.is_some_and(|it| it.is_retryable);
-            (failure, log.and_then(unsafe_ask))
+            failure
         }
-        None => (inside?, log?.effective()),
+        None => inside?,
     };
     Some(Found {
         failure,
-        unsafe_ask,
+        unsafe_ask: log.and_then(HandlerAsks::effective),
     })
 }
 
