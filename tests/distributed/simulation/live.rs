@@ -113,6 +113,29 @@ impl Score {
     }
 }
 
+/// Each activation changes itself with a call.
+#[grain(key = u64, name = "LiveCache", idle = "2s")]
+#[derive(Default)]
+struct Cache(bool);
+
+#[handlers]
+impl Cache {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        ctx.this().fill().tell().unwrap();
+    }
+
+    #[handler]
+    pub fn fill(&mut self) {
+        self.0 = true;
+    }
+
+    #[handler]
+    pub fn is_filled(&self) -> bool {
+        self.0
+    }
+}
+
 /// The door with key 0 does not start.
 #[grain(key = u64, name = "LiveDoor", states(Closed, Open))]
 #[derive(Default)]
@@ -644,13 +667,79 @@ fn stop_hook_refreshes_views_without_a_loop() {
     expect(&mut sim, &counts, "1");
     set_tally(&mut sim, COUNTS_STOPS, 10);
     expect(&mut sim, &counts, "11");
+    assert_stays_passivated(&mut sim);
+    assert_eq!(counts.all(), ["0", "1", "10", "11"]);
+}
+
+/// Starts two nodes. Node 1 hosts the grains that are not durable.
+fn volatile_cluster() -> Simulation {
+    let mut sim = Simulation::new(seed(), 2, |index, node| match index {
+        0 => node,
+        _ => node.grain::<Score>().grain::<Cache>(),
+    });
+    sim.start_all();
+    sim.run_for(SECOND * 2);
+    sim
+}
+
+fn assert_stays_passivated(sim: &mut Simulation) {
     let is_passivated = |sim: &Simulation| sim.node(1).unwrap().grains().count() == 0;
-    sim.run_until("the tally is passivated", is_passivated);
+    sim.run_until("the grain is passivated", is_passivated);
     for _ in 0..8 {
         sim.run_for(SECOND);
-        assert!(is_passivated(&sim));
+        assert!(is_passivated(sim));
     }
-    assert_eq!(counts.all(), ["0", "1", "10", "11"]);
+}
+
+#[test]
+fn view_drops_the_state_that_its_grain_has_lost() {
+    let mut sim = volatile_cluster();
+    let set = |sim: &mut Simulation, score: u32| {
+        sim.run_on(0, move |node| async move {
+            node.grain::<Score>(1).set(score).await.unwrap();
+        });
+    };
+
+    // This change precedes the subscription.
+    set(&mut sim, 1);
+    let scores = Log::default();
+    let log = scores.clone();
+    let _task = sim.spawn(0, move |node| async move {
+        let view = node.grain::<Score>(1).minus(0).watch();
+        record(view, log).await;
+    });
+    expect(&mut sim, &scores, "0");
+
+    // Each of these changes the activation that the last refresh has started.
+    for (score, end) in [(2, "passivate"), (3, "stop"), (4, "kill")] {
+        set(&mut sim, score);
+        expect(&mut sim, &scores, &score.to_string());
+        sim.run_on(1, move |node| async move {
+            match end {
+                "stop" => node.grain::<Score>(1).stop(),
+                "kill" => node.grain::<Score>(1).kill(),
+                _ => {}
+            }
+        });
+        expect(&mut sim, &scores, "0");
+    }
+
+    assert_stays_passivated(&mut sim);
+    assert_eq!(scores.all(), ["1", "0", "2", "0", "3", "0", "4", "0"]);
+}
+
+#[test]
+fn view_does_not_reactivate_a_grain_that_changes_at_each_start_forever() {
+    let mut sim = volatile_cluster();
+    let seen = Log::default();
+    let log = seen.clone();
+    let _task = sim.spawn(0, move |node| async move {
+        let view = node.grain::<Cache>(1).is_filled().watch();
+        record(view, log).await;
+    });
+    expect(&mut sim, &seen, "true");
+    sim.run_for(SECOND * 60);
+    assert_stays_passivated(&mut sim);
 }
 
 #[test]

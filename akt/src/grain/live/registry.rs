@@ -255,6 +255,12 @@ struct Feed {
     members: BTreeMap<SubscriptionId, Member>,
 }
 
+impl Feed {
+    fn is_view(&self) -> bool {
+        !self.method.starts_with(BROADCAST_PREFIX)
+    }
+}
+
 struct Member {
     call: Arc<CallInfo>,
     /// The state that admitted it is committed.
@@ -277,7 +283,7 @@ impl State {
 
     fn notify(&self) {
         for feed in &self.feeds {
-            if !feed.method.starts_with(BROADCAST_PREFIX) {
+            if feed.is_view() {
                 feed.session.push(Event::Changed { feed: feed.id });
             }
         }
@@ -485,6 +491,10 @@ impl Subscribers for Feeds {
 
     fn notify(&self) {
         self.state.lock().notify();
+    }
+
+    fn has_views(&self) -> bool {
+        self.state.lock().feeds.iter().any(Feed::is_view)
     }
 
     fn broadcast(&self, name: &'static str, value: Bytes) -> Result<(), SendFault> {

@@ -25,10 +25,7 @@ impl Turn<'_> {
     pub(in crate::actor::cell) fn handle_hosted_message(&mut self, message: HostedMessage) {
         match message {
             HostedMessage::Evict(request) => self.evict(&request),
-            HostedMessage::Subscribed => {
-                self.attach_subscribers();
-                self.note_change();
-            }
+            HostedMessage::Subscribed => self.attach_earlier_subscribers(),
             // Any other activation adopts them after its start hooks.
             HostedMessage::AdoptTimers if !self.vtable().has_startup => self.adopt_timers(),
             HostedMessage::AdoptTimers => {}

@@ -65,9 +65,11 @@ impl Turn<'_> {
         message: &mut dyn AnyMessage,
         origin: Origin,
     ) -> bool {
-        if self.vtable().is_durable() {
-            #[cfg(feature = "cluster")]
+        #[cfg(feature = "cluster")]
+        if self.vtable().is_durable() || self.has_subscribers() {
             self.note_sender(message, origin);
+        }
+        if self.vtable().is_durable() {
             return self.leave_to_successor(message, origin)
                 || self.refuse_during_outage(message, origin)
                 || self.defer_for_verification(message, origin)
@@ -365,6 +367,13 @@ impl Turn<'_> {
     pub(in crate::actor::cell) fn before_timers_end(&mut self) {
         #[cfg(feature = "cluster")]
         self.pass_on_timers();
+    }
+
+    /// Follows the closing of the mailbox. A later call goes to the next activation, which has not started yet.
+    #[inline]
+    pub(in crate::actor::cell) fn after_mailbox_closed(&mut self) {
+        #[cfg(feature = "cluster")]
+        self.report_lost_state();
     }
 
     /// Follows the release of all else that the actor has owned. The gate refers to the cell, which would leak.

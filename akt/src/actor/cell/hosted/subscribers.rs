@@ -33,6 +33,9 @@ pub(crate) trait Subscribers: Send + Sync {
     /// Makes the views read again.
     fn notify(&self);
 
+    /// Returns `false` if all subscriptions are to broadcasts.
+    fn has_views(&self) -> bool;
+
     /// Sends a value. In a durable step, it waits for `end_step` and then for the commit.
     fn broadcast(&self, name: &'static str, value: Bytes) -> Result<(), SendFault>;
 
@@ -56,12 +59,27 @@ pub(in crate::actor::cell) struct Subscribed {
     subscribers: Arc<dyn Subscribers>,
     /// The state may have changed since the subscriptions were checked.
     has_changed: bool,
+    /// The state may differ from the one that a new activation has after its start hooks.
+    differs_from_new: bool,
     /// The number of activations right before this one whose stop has refreshed the views.
     stop_refreshes: u32,
     /// Someone other than a subscriber has called this activation.
     was_called: bool,
     /// The latest message is from a subscriber, and no step has committed since.
     is_view_read: bool,
+}
+
+impl Subscribed {
+    /// Makes the views read from the next activation, unless too many stops in a row have done so.
+    fn refresh_at_stop(&self) {
+        // Without a limit, a hook that always changes the state would keep the grain active.
+        let limit = if self.was_called { STOP_REFRESHES } else { 1 };
+        if self.stop_refreshes < limit && self.subscribers.has_views() {
+            self.subscribers
+                .swap_stop_refreshes(self.stop_refreshes + 1);
+            self.subscribers.notify();
+        }
+    }
 }
 
 impl Turn<'_> {
@@ -82,14 +100,26 @@ impl Turn<'_> {
             known.subscribers = subscribers;
             return;
         }
+        let stop_refreshes = subscribers.swap_stop_refreshes(0);
         self.extras().observer.get_or_insert_default().subscribed = Some(Subscribed {
-            stop_refreshes: subscribers.swap_stop_refreshes(0),
+            stop_refreshes,
+            // Only an activation that follows a refresh is known to be new. Any other may have changed
+            // before it was observed, or have fields that moved here.
+            differs_from_new: stop_refreshes == 0,
             was_called: false,
             is_view_read: false,
             subscribers,
             has_changed: false,
         });
         self.engine().start_observing();
+    }
+
+    /// Starts to report to the subscribers of earlier activations, for whom this one is a change.
+    pub(super) fn attach_earlier_subscribers(&mut self) {
+        self.attach_subscribers();
+        if let Some(subscribed) = self.subscribed() {
+            subscribed.has_changed = true;
+        }
     }
 
     /// Handles a request to subscribe. It is a step, so that its reply waits for the commit of the
@@ -130,8 +160,10 @@ impl Turn<'_> {
     /// Records that user code may change the state.
     #[inline]
     pub(super) fn note_change(&mut self) {
+        let is_running = self.lifecycle().phase() == Phase::Running;
         if let Some(subscribed) = self.subscribed() {
             subscribed.has_changed = true;
+            subscribed.differs_from_new |= is_running;
         }
     }
 
@@ -203,18 +235,26 @@ impl Turn<'_> {
             && (gate.step().has_emitted_or_deleted || self.would_store_state(gate, access))
             && let Some(subscribed) = self.subscribed()
         {
-            // Without a limit, a hook that always changes the state would keep the grain active.
-            let limit = if subscribed.was_called {
-                STOP_REFRESHES
-            } else {
-                1
-            };
-            if subscribed.stop_refreshes < limit {
-                subscribed
-                    .subscribers
-                    .swap_stop_refreshes(subscribed.stop_refreshes + 1);
-                subscribed.subscribers.notify();
-            }
+            subscribed.refresh_at_stop();
+        }
+    }
+
+    /// Refreshes the views of a grain that is not durable, because its state ends with this activation.
+    pub(super) fn report_lost_state(&mut self) {
+        if !self.has_subscribers() || self.vtable().is_durable() {
+            return;
+        }
+        let base = self.base();
+        // No view has read from an activation that failed to start, and a read would fail too.
+        let has_served = base.processed() > 0;
+        // A move renews the subscriptions, at a limited rate that these reads would bypass.
+        let is_moving = base.owner().is_some_and(|owner| owner.is_moving());
+        if has_served
+            && !is_moving
+            && let Some(subscribed) = self.subscribed()
+            && subscribed.differs_from_new
+        {
+            subscribed.refresh_at_stop();
         }
     }
 
@@ -230,7 +270,7 @@ impl Turn<'_> {
     /// This need not wait for the commit, because the replies to the resulting reads do.
     #[inline(never)]
     fn report_change(&mut self) {
-        // A read after a stop hook activates the grain again, so `report_change_at_stop` decides on it.
+        // A read after a stop hook activates the grain again, so only `refresh_at_stop` may cause one.
         let is_serving = matches!(
             self.lifecycle().phase(),
             Phase::New | Phase::Started | Phase::Running

@@ -68,6 +68,7 @@ impl Turn<'_> {
         self.cancel_idle_timer();
         self.note_canceled_work();
         self.close_mailbox(reason, handoff.as_deref().filter(|_| inherits));
+        self.after_mailbox_closed();
         if let (Some(handoff), StopReason::Stopped) = (&mut handoff, reason)
             && let Some(parts) = self.claim.parts()
         {
