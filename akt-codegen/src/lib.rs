@@ -58,9 +58,9 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     let if_derived = if_derived.map(|it| expand::message::serde::if_derived_above(&model, &it));
     item = expand::message::aliases::item(item, &model);
     item = expand::message::serde::item(item, &model);
-    let serde_impls = (errors.is_none())
-        .then(|| expand::message::checks::wrap_serde_impls(&mut item, &model))
-        .flatten();
+    if errors.is_none() {
+        item = expand::message::checks::wrap_serde_impls(item, &model);
+    }
     let debug = expand::message::debug::replace_derive(&mut item, &model);
     let item = if let (true, Some(codec)) = (archivable, &model.codec) {
         let archived = expand::codec::archived(&model, codec);
@@ -74,7 +74,14 @@ pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {
     // A non-`Send` field is already reported. Skip the impls, which would report it again.
     let impls = (archivable || validate::message::moves(&model))
         .then(|| expand::message::impls(&model, errors.is_none(), debug.is_some()));
-    quote!(#item #errors #if_derived #impls #serde_impls #debug)
+    quote!(#item #errors #if_derived #impls #debug)
+}
+
+/// Expands a derive that `#[message]` has put in the place of serde's. `direction` is `serialize` or
+/// `deserialize`. The output does not include the item.
+pub fn wrapped_serde_derive(direction: &str, item: TokenStream) -> TokenStream {
+    expand::message::serde_copy::expand(direction, &item)
+        .unwrap_or_else(syn::Error::into_compile_error)
 }
 
 /// Expands `#[actor]` on a struct or an enum.

@@ -71,6 +71,20 @@ pub fn for_derives(_args: TokenStream, _item: TokenStream) -> TokenStream {
     TokenStream::new()
 }
 
+/// Replaces serde's `Serialize` derive on a message with a check or a redacted field. Not public API.
+#[doc(hidden)]
+#[proc_macro_derive(WrappedSerialize, attributes(serde, wrapped_serialize))]
+pub fn derive_wrapped_serialize(item: TokenStream) -> TokenStream {
+    akt_codegen::wrapped_serde_derive("serialize", item.into()).into()
+}
+
+/// Replaces serde's `Deserialize` derive on a message with a check. Not public API.
+#[doc(hidden)]
+#[proc_macro_derive(WrappedDeserialize, attributes(serde, wrapped_deserialize))]
+pub fn derive_wrapped_deserialize(item: TokenStream) -> TokenStream {
+    akt_codegen::wrapped_serde_derive("deserialize", item.into()).into()
+}
+
 #[doc = include_str!("../docs/message.md")]
 #[proc_macro_attribute]
 pub fn message(args: TokenStream, item: TokenStream) -> TokenStream {

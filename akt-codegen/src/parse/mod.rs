@@ -24,7 +24,7 @@ pub(crate) mod parts;
 pub(crate) mod recovery;
 pub(crate) mod reply;
 pub(crate) mod self_type;
-mod serde;
+pub(crate) mod serde;
 pub(crate) mod specialization;
 mod status;
 pub(crate) mod surrogate;

@@ -1,6 +1,6 @@
 //! Resolves `Self` in the user's types, because it has a different meaning in generated items.
 
-use proc_macro2::{Group, TokenStream, TokenTree};
+use proc_macro2::{Group, Spacing, TokenStream, TokenTree};
 use quote::{ToTokens, quote};
 use syn::Type;
 
@@ -17,7 +17,9 @@ fn rewrite(tokens: TokenStream, self_ty: &TokenStream) -> TokenStream {
     while let Some(token) = tokens.next() {
         match token {
             TokenTree::Ident(ident) if ident == "Self" => {
-                let opens_path = matches!(tokens.peek(), Some(TokenTree::Punct(punct)) if punct.as_char() == ':');
+                // A single colon starts the bounds in `where Self: Trait`.
+                let opens_path = matches!(tokens.peek(), Some(TokenTree::Punct(punct))
+                    if punct.as_char() == ':' && punct.spacing() == Spacing::Joint);
                 let ty = if opens_path {
                     quote!(<#self_ty>)
                 } else {

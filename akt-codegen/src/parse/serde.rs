@@ -15,7 +15,7 @@ use crate::parse::args::split_at_commas;
 const PROXIES: [&str; 3] = ["from", "into", "try_from"];
 
 /// `is_ignored` is set by `#[message(serde = false)]`.
-pub(super) fn options(item: &TokenStream, is_ignored: bool) -> Vec<SerdeOption> {
+pub(crate) fn options(item: &TokenStream, is_ignored: bool) -> Vec<SerdeOption> {
     let Ok(input) = syn::parse2::<DeriveInput>(item.clone()) else {
         return Vec::new();
     };
@@ -133,10 +133,15 @@ impl Place {
                 conditional.read_meta(&inner, found);
             }
         } else if list.path.is_ident("derive") {
+            // `#[derive(GrainKey)]` sees the item after `#[message]` has wrapped serde's derives.
             for last in parts.filter_map(|path| path.into_iter().last()) {
                 match last.to_string().as_str() {
-                    "Serialize" => found.push(self.option(DERIVES_SERIALIZE, "")),
-                    "Deserialize" => found.push(self.option(DERIVES_DESERIALIZE, "")),
+                    "Serialize" | "WrappedSerialize" => {
+                        found.push(self.option(DERIVES_SERIALIZE, ""));
+                    }
+                    "Deserialize" | "WrappedDeserialize" => {
+                        found.push(self.option(DERIVES_DESERIALIZE, ""));
+                    }
                     _ => {}
                 }
             }

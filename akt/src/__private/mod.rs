@@ -8,7 +8,9 @@ mod no_remote;
 pub use ::core;
 pub use ::std;
 #[cfg(feature = "macros")]
-pub use akt_macros::{actor, for_derives, grain, implement, join_parts, message};
+pub use akt_macros::{
+    WrappedDeserialize, WrappedSerialize, actor, for_derives, grain, implement, join_parts, message,
+};
 pub use rkyv;
 
 pub use crate::actor::step::may_change_cache;

@@ -158,6 +158,14 @@ fn foreign() -> Foreign {
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ForeignInCodedType(Foreign);
 
+/// A foreign type that calls the message's impl by its path.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Delegating(#[serde(serialize_with = "Session::serialize")] Session);
+
+#[message(codec = json)]
+#[derive(Debug, Serialize, Deserialize)]
+pub struct DelegatingInCodedType(Delegating);
+
 /// serde writes its responses, whereas those of the other types copy the codec's bytes.
 #[message]
 #[derive(Debug, Serialize)]
@@ -358,6 +366,7 @@ cells! {
     redacted_in_a_coded_type: SessionInCodedType = coded_session() => RESPONSES;
     redacted_via_serde: CarelessViaSerde = CarelessViaSerde(Careless(SECRET.into())) => RESPONSES;
     redacted_in_a_foreign_type: ForeignInCodedType = ForeignInCodedType(foreign()) => RESPONSES;
+    redacted_behind_serialize_with: DelegatingInCodedType = DelegatingInCodedType(Delegating(session())) => RESPONSES;
     redacted_in_a_foreign_type_via_serde: ForeignViaSerde = ForeignViaSerde(foreign()) => RESPONSES;
     redacted_in_a_foreign_protobuf_type: ForeignInProtobuf = foreign_in_protobuf() => NONE;
     redacted_behind_a_type_parameter: Sealed<Session> = Sealed { value: session() } => RESPONSES;

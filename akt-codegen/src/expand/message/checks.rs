@@ -5,6 +5,7 @@ use quote::{ToTokens, format_ident, quote};
 use syn::{DeriveInput, Path, parse_quote};
 
 use super::serde_bounds::{Side, derived_generics};
+use super::serde_copy;
 use crate::expand::conversion::check_message;
 use crate::model::message::{Field, Message, Shape};
 use crate::model::serde::{DERIVES_DESERIALIZE, DERIVES_SERIALIZE, PRESUMED};
@@ -42,8 +43,8 @@ fn declared_check(model: &Message) -> Option<TokenStream> {
 /// searches a codec's value for them, and report its redacted fields. Only serde can find a message inside a plain
 /// serde type.
 ///
-/// With `remote = "Self"`, serde's derives generate inherent functions, which the returned impls call.
-pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Option<TokenStream> {
+/// Returns the item, in which such a derive is replaced as [`serde_copy`] describes.
+pub(crate) fn wrap_serde_impls(item: TokenStream, model: &Message) -> TokenStream {
     let is_generic = !model.generics.params.is_empty();
     // The check of a conversion needs the bounds of `Schema`, and the codec has applied the conversion anyway.
     let checks = if is_generic {
@@ -57,56 +58,48 @@ pub(crate) fn wrap_serde_impls(item: &mut TokenStream, model: &Message) -> Optio
         after_write.extend(quote!(#akt::check_serialized(|__out| { #checks });));
     }
 
-    let derive = |key| model.serde_option(key).filter(|it| it.value != PRESUMED);
-    let writes = derive(DERIVES_SERIALIZE);
-    let reads = derive(DERIVES_DESERIALIZE);
-    let is_needed = writes.is_some() || (reads.is_some() && model.check.is_some());
     // rustc has resolved the `cfg_attr` of an item before it calls the macro.
-    let is_conditional = writes
-        .iter()
-        .chain(&reads)
-        .any(|it| !it.conditions.is_empty());
-    if after_write.is_empty()
-        || !is_needed
-        || is_conditional
-        || model.serde_option("remote").is_some()
+    let derives = |key| {
+        let derive = model.serde_option(key);
+        derive.is_some_and(|it| it.value != PRESUMED && it.conditions.is_empty())
+    };
+    let mut wrappers = Vec::new();
+    if derives(DERIVES_SERIALIZE) && !after_write.is_empty() {
+        wrappers.push((Side::Serialize, serialize_impl(model, &after_write)));
+    }
+    if derives(DERIVES_DESERIALIZE)
+        && let Some(check) = &model.check
     {
-        return None;
+        wrappers.push((Side::Deserialize, deserialize_impl(model, check)));
+    }
+    if wrappers.is_empty() || model.serde_option("remote").is_some() {
+        return item;
     }
 
+    // serde itself reports a malformed path.
     let import = match model.serde_option("crate") {
-        Some(option) => {
-            let path = syn::parse_str::<Path>(&option.value).ok()?;
-            quote!(use #path as __serde;)
-        }
+        Some(option) => match syn::parse_str::<Path>(&option.value) {
+            Ok(path) => quote!(use #path as __serde;),
+            Err(_) => return item,
+        },
         None => quote!(
             extern crate serde as __serde;
         ),
     };
-    // If the bounds of an inherent function did not hold, an impl would call itself. This makes that ambiguous.
-    let guard = is_generic.then(|| {
-        quote! {
-            trait __NeedsSerdeBoundAttribute {
-                fn serialize() {}
-                fn deserialize() {}
-            }
-            impl<__T> __NeedsSerdeBoundAttribute for __T {}
-        }
-    });
-    let serialize = writes.map(|_| serialize_impl(model, &after_write));
-    let deserialize = reads.map(|_| deserialize_impl(model));
-
-    let mut input = syn::parse2::<DeriveInput>(item.clone()).ok()?;
-    input.attrs.push(parse_quote!(#[serde(remote = "Self")]));
-    *item = input.into_token_stream();
-    let conditions = &model.forwarded.conditions;
-    Some(quote!(#conditions const _: () = { #import #guard #serialize #deserialize };))
+    let Ok(mut input) = syn::parse2::<DeriveInput>(item.clone()) else {
+        return item;
+    };
+    for (side, wrapper) in wrappers {
+        serde_copy::replace_derive(&mut input, model, side, &quote!(#import #wrapper));
+    }
+    input.into_token_stream()
 }
 
 fn serialize_impl(model: &Message, after_write: &TokenStream) -> TokenStream {
     let ident = &model.ident;
     let generics = derived_generics(model, Side::Serialize);
     let (declared, used, clause) = generics.split_for_impl();
+    let copy = serde_copy::path(model);
     quote! {
         #[automatically_derived]
         impl #declared __serde::Serialize for #ident #used #clause {
@@ -114,7 +107,7 @@ fn serialize_impl(model: &Message, after_write: &TokenStream) -> TokenStream {
                 &self,
                 __serializer: __S,
             ) -> ::core::result::Result<__S::Ok, __S::Error> {
-                let __written = Self::serialize(self, __serializer);
+                let __written = #copy::serialize(self, __serializer);
                 #after_write
                 __written
             }
@@ -122,27 +115,22 @@ fn serialize_impl(model: &Message, after_write: &TokenStream) -> TokenStream {
     }
 }
 
-fn deserialize_impl(model: &Message) -> TokenStream {
+fn deserialize_impl(model: &Message, check: &dyn ToTokens) -> TokenStream {
     let Message { akt, ident, .. } = model;
     let mut generics = derived_generics(model, Side::Deserialize);
     // The user's `bound` attributes have this name for the lifetime.
     generics.params.insert(0, parse_quote!('de));
     let (declared, _, clause) = generics.split_for_impl();
     let (_, used, _) = model.generics.split_for_impl();
-    let body = match &model.check {
-        Some(check) => quote! {
-            #akt::check_deserialized(Self::deserialize(__input)?, #check)
-                .map_err(__serde::de::Error::custom)
-        },
-        None => quote!(Self::deserialize(__input)),
-    };
+    let copy = serde_copy::path(model);
     quote! {
         #[automatically_derived]
         impl #declared __serde::Deserialize<'de> for #ident #used #clause {
             fn deserialize<__D: __serde::Deserializer<'de>>(
                 __input: __D,
             ) -> ::core::result::Result<Self, __D::Error> {
-                #body
+                #akt::check_deserialized(#copy::deserialize(__input)?, #check)
+                    .map_err(__serde::de::Error::custom)
             }
         }
     }

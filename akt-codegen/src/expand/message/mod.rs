@@ -12,6 +12,7 @@ mod parameters;
 mod redaction;
 pub(crate) mod serde;
 mod serde_bounds;
+pub(crate) mod serde_copy;
 
 use proc_macro2::{Literal, Span, TokenStream};
 use quote::quote;

@@ -76,11 +76,58 @@ checked!(
     #[serde(bound(deserialize = "T: Deserialize<'de> + Copy"))]
     Stated [T] [T] { item: Option<T> }
 );
+checked!(
+    #[derive(Default, Serialize, Deserialize)]
+    #[serde(default, tag = "type")]
+    Defaulted [T] [T] { item: Option<T> }
+);
+checked!(
+    #[derive(Serialize, Deserialize)]
+    #[serde(tag = "type", rename(serialize = "Link"))]
+    Linked [] [] {
+        #[serde(skip_serializing_if = "Self::is_last")]
+        next: Option<Box<Self>>,
+        #[cfg(not(test))]
+        absent: u8,
+    }
+);
+
+impl Linked {
+    fn is_last<T>(next: &Option<T>) -> bool {
+        next.is_none()
+    }
+}
+
+/// It has no `Debug` impl, which serde asks of a remote enum that is not exhaustive.
+#[message(check = Self::validate)]
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+enum Share {
+    Percent(u8),
+}
+
+impl Share {
+    fn validate(&self) -> Result<(), &'static str> {
+        let Self::Percent(percent) = self;
+        at_most_100(*percent)
+    }
+}
+
+#[derive(Deserialize)]
+struct Delegating {
+    #[serde(rename = "percent", deserialize_with = "Percent::deserialize")]
+    _percent: Percent,
+}
 
 #[test]
 fn every_derived_impl_runs_the_check() {
     fn read<T: DeserializeOwned>(json: Value) -> Option<String> {
         let error = serde_json::from_value::<T>(json).err();
+        error.map(|error| error.to_string())
+    }
+    fn read_by_path(json: Value) -> Option<String> {
+        let error = Percent::deserialize(&json["percent"]).err();
         error.map(|error| error.to_string())
     }
     struct NotSerde;
@@ -93,12 +140,30 @@ fn every_derived_impl_runs_the_check() {
         read::<Owned<u8>>,
         read::<Inferred<u8, u8, NotSerde>>,
         read::<Stated<u8>>,
+        read::<Defaulted<u8>>,
+        read::<Linked>,
+        read::<Share>,
+        read::<Delegating>,
+        read_by_path,
     ];
     for (index, read) in readers.into_iter().enumerate() {
         assert_eq!(read(json!({ "percent": 100 })), None, "{index}");
         let refusal = read(json!({ "percent": 101 }));
         assert_eq!(refusal.as_deref(), Some(REASON), "{index}");
     }
+}
+
+#[test]
+fn checked_type_keeps_its_name_and_its_serde_options() {
+    let defaulted = Defaulted::<u8>::deserialize(json!({})).unwrap();
+    let expected = json!({ "type": "Defaulted", "percent": 0, "item": null });
+    assert_eq!(json!(defaulted), expected);
+
+    let linked = Linked::deserialize(json!({ "percent": 1 })).unwrap();
+    assert_eq!(json!(linked), json!({ "type": "Link", "percent": 1 }));
+
+    let error = OnlyRead::deserialize(json!(true)).err().unwrap();
+    assert!(error.to_string().ends_with("struct OnlyRead"), "{error}");
 }
 
 #[test]
