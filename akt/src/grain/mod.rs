@@ -2,11 +2,13 @@
 //! first message. Requires the `cluster` feature.
 //!
 //! Start a [`Node`](crate::Node) that hosts the kind, then call grains with
-//! [`GrainExt::grain`].
+//! [`GrainExt::grain`]. A grain keeps its state across activations only if it is `durable`, which
+//! needs the `persistence` feature and a store.
 //!
 //! ```
+//! # #[cfg(all(feature = "macros", feature = "persistence"))] {
 //! # use akt::prelude::*;
-//! #[grain(key = String, name = "theater.Seat")]
+//! #[grain(key = String, name = "theater.Seat", durable)]
 //! #[derive(Default)]
 //! struct Seat {
 //!     is_booked: bool,
@@ -25,6 +27,7 @@
 //! let node = node.grain::<Seat>().start().await?;
 //! assert!(node.grain::<Seat>("3C".to_owned()).book().await?);
 //! # Ok(()) }
+//! # }
 //! ```
 //!
 //! # Guarantees

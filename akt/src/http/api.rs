@@ -250,7 +250,10 @@ impl Api {
     ///         user.map(Caller::new).ok_or_else(Problem::unauthenticated)
     ///     }
     /// };
-    /// api.authorize_async(authenticate, |call| call.caller().user() == Some(call.key()))
+    /// api.authorize_async(authenticate, |call| {
+    ///     let is_listed = call.kind() == "Account" && call.method() == "balance";
+    ///     is_listed && call.caller().user() == Some(call.key())
+    /// })
     /// # }
     /// ```
     pub fn authorize_async<S, F>(

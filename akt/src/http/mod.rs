@@ -7,7 +7,7 @@
 //! use akt::http::Api;
 //! use akt::prelude::*;
 //!
-//! #[grain(key = String, name = "Counter")]
+//! #[grain(key = String, name = "Counter", durable)]
 //! #[derive(Default)]
 //! struct Counter(u32);
 //!

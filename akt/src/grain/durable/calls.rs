@@ -103,9 +103,10 @@ impl<A: Actor> Ctx<A> {
     /// ```
     /// # mod fixtures { include!(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/fixtures.rs.in")); } use fixtures::*;
     /// # async fn example<Account: DurableAccount>(ctx: &mut Ctx<Account>) -> Outcome {
-    /// // In a handler that has added 30 to this account. If the payer refuses, take it back.
-    /// let payer = ctx.grain::<Account>(8);
-    /// ctx.send_durable_or(payer.withdraw(30), |this| this.withdraw(30));
+    /// // In a handler that has taken 30 from this account. If the payee refuses, the money comes back
+    /// // through a handler that cannot refuse.
+    /// let payee = ctx.grain::<Account>(8);
+    /// ctx.send_durable_or(payee.accept_transfer(30), |this| this.refund(30));
     /// # Ok(()) }
     /// ```
     pub fn send_durable_or<P: WireProtocol, T, E, U, F>(
