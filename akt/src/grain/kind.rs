@@ -521,7 +521,10 @@ impl<G: Grain> GrainKind<G> {
     /// `state` selects a field of any message type. It is serialized after the stop hook, and
     /// restored on the new owner between the factory and the start hook. It can evolve like a
     /// message. The node [fails to start](super::GrainsError::MigratedCodec) if a codec, `via(… = serde)` or
-    /// `via(… = text)` writes a part of it.
+    /// `via(… = text)` writes a part of it, because akt can tell neither whether that code keeps every value, nor whether
+    /// it reads those of another release. References, `serde_json::Value`, `codec = skip` and the collections of `via`
+    /// are allowed. `accept_schema("Kind/codecs")` accepts the risk, and turns off no other check. A handoff then logs an
+    /// error for each value that is changed or cannot be read.
     ///
     /// Call this once for each field. Releases match the fields by their names in the grain, so use
     /// [`migrate_as`](Self::migrate_as) for a renamed one. Several parts of one field are matched by the order of their
