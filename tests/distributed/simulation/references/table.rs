@@ -1,4 +1,4 @@
-//! Runs each cell of the table in `docs/references.md`. `.ci/compat` also runs them against a released node.
+//! Runs each cell of the table in `docs/references.md`.
 
 use std::error::Error;
 use std::net::SocketAddr;
