@@ -9,6 +9,7 @@ use crate::grain::Grains;
 /// Why a node cannot serve all grains. See [`Grains::readiness`].
 ///
 /// # Broken links
+/// A link is broken after `down_after` without contact, and at least 6 s.
 /// One end of each broken link withdraws. The nodes choose as few as they can, spare the only host of a kind,
 /// and then prefer the node with fewer kinds, and the younger one. A withdrawn node gives up its lease, and
 /// keeps only the projections that no other node runs. It returns once its links have worked for 3 s. That
@@ -23,10 +24,18 @@ use crate::grain::Grains;
 /// It withdraws if it is starved for more than two thirds of the time, which takes 10 to 20 s at four fifths
 /// or more. It returns after about 14 s on time, and later if it is starved again within five minutes.
 ///
+/// A node that is only busy with its own work does not withdraw, unless its CPU quota has one of those effects. A
+/// starved node keeps its grains if most other hosts are running late too, or if no healthy host could take over one of
+/// its kinds.
+///
 /// # Loss of the store
 /// A node hands over its durable grains if it could not write for 4 s, and another node then reaches the
 /// store for 4 s more. It takes them back once the store has worked for 4 s. An idle node tests the store and
 /// the key store up to twice a second.
+///
+/// The node also hands over its projections. Its durable actors that have a cluster-wide name are killed and started
+/// elsewhere if they are relocatable. The others stay and wait for the store, because they would otherwise lose their
+/// names.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum NotReady {
