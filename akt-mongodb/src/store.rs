@@ -37,6 +37,32 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 /// A write that deletes thousands of events hides them at once, and the nodes remove them in the background. A
 /// kind's lists of failed calls and suspended sagas are each on one shard.
 ///
+/// # Roles
+///
+/// Give all nodes the same user.
+///
+/// | Role | Needed |
+/// |---|---|
+/// | `readWrite` on the database | Always. It is enough for a replica set |
+/// | `clusterManager`, or `atlasAdmin` on Atlas | To shard a new or restored store |
+/// | `clusterMonitor` | Recommended on a sharded cluster, so that the store can see which shard has which data |
+///
+/// Without `clusterMonitor`, the store assumes that the data is divided into four equal ranges. If it is not, more
+/// commits span several shards, and a shard that fails may delay the calls to the others. The transactions of a router
+/// that has crashed also hold their locks until they time out.
+///
+/// # Shards
+///
+/// Each grain belongs to one of 64 slices, by a hash of its key. A new store gives each shard an equal range of slices.
+///
+/// You can add shards and move ranges while the nodes run. MongoDB's balancer evens out data size, not load. To move
+/// load yourself, use `moveRange` on the collection `akt_data`, whose IDs start with the slice as two hexadecimal
+/// digits. This moves the slices 21 to 31:
+///
+/// ```js
+/// db.adminCommand({ moveRange: "shop.akt_data", min: { _id: "15" }, max: { _id: "20" }, toShard: "shard2" })
+/// ```
+///
 /// If a replica set becomes the first shard of a cluster, restart all nodes with the routers' URL. The first node to
 /// restart shards the collections. Once there is a second shard, the store of a node with the old URL fails with
 /// `Config`. MongoDB itself refuses that node, unless it has the role `root` or authentication is off. In those two

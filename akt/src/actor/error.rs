@@ -104,6 +104,30 @@ pub enum SendFault {
     #[error("the grain belongs to datacenter `{0}`; use the same `home` function everywhere")]
     WrongDatacenter(Arc<str>),
     /// A durable grain or its node has too much work to handle the ask before its timeout.
+    ///
+    /// A node has up to 2,048 loads and writes in progress, and fewer if it is overloaded or its store is slow. Further
+    /// activations and writes wait in admission queues. Each kind has one queue for asks and one for tells. The queues
+    /// take turns, so a bulk job of tells delays other callers only by the work that is already in progress. Heartbeats
+    /// and handoffs bypass the queues. So does a read-only call to an active grain, unless an earlier message to that
+    /// grain is waiting.
+    ///
+    /// A `send().await` on the grain's node waits once 1,024 grains are ahead in its queue, and a message from another
+    /// node waits within that node's backpressure. A call is refused after it is authorized but before it is decoded, so
+    /// an invalid HTTP request can get 503 too.
+    ///
+    /// These rules apply to each admission queue, and to the mailbox of each durable grain:
+    ///
+    /// - A queue always refuses an ask whose expected wait exceeds its timeout.
+    /// - Once a call has expired in a queue, the queue counts as overloaded for ten times that call's timeout, but at
+    ///   most for a minute. Under lasting load, the next such period begins when the queue again holds as much work as
+    ///   fits into a timeout.
+    /// - An overloaded queue also refuses a new ask that would wait a quarter of its timeout, and a queued ask that has
+    ///   waited half of it. This does not apply to asks whose timeout is more than twice the one that expired.
+    /// - The wait for the node's threads counts as such a queue. For an HTTP request to a grain's generated route, it
+    ///   begins when `serve` could read the request, and excludes the time that the client takes to send it.
+    /// - An ask that the grain has stashed or deferred no longer expires.
+    /// - If a process that does not host the kind asks through a protocol reference that it has received, remoting's
+    ///   `ask_timeout` counts as the ask's timeout.
     #[error(
         "the grain or its node is overloaded, and the message was not handled; retry with backoff"
     )]

@@ -538,6 +538,27 @@ impl<G: Grain> GrainKind<G> {
     /// learn the names of its fields, a starting node creates one grain and drops it. A factory gets the key of a grain that
     /// has run in the cluster.
     ///
+    /// If the factory panics for that key, a new release does not start until each value has a name from `migrate_as`.
+    /// If no grain has run yet, the release starts, and the older nodes compare the names before their first grain. If
+    /// the release would lose a value, calls to those nodes fail with `GrainNotStarted` until only one of the two
+    /// releases runs.
+    ///
+    /// The running nodes remember the last eight sets of fields that they have replaced, and a node with one of those
+    /// starts, which allows a rollback. If that node cannot read a field's value, it logs an error with the grain's
+    /// path, and the field keeps the value from the factory. After all nodes have stopped together, nothing remembers
+    /// the earlier types, so a rollback is checked like any other change.
+    ///
+    /// If a change leaves it unclear which value a later release's field belongs to, the handoff drops that field and
+    /// logs an error. If a rollback lacks a whole call of `migrate`, any later release restores that value to the field
+    /// with the same name. A value without a name of its own is restored only by the executable that has set it. Any
+    /// other executable drops it and logs an error, because it may have given the value's position to an unrelated
+    /// field.
+    ///
+    /// A narrower number, another codec, or an `Option` that becomes required counts as unable to read every value. For
+    /// a new version of a type, the `from` type is compared. If you accept a kind that has replaced a field, the old
+    /// values are dropped, and each is logged as an error. Accepting a kind does not permit two values of the same type
+    /// without names.
+    ///
     /// If the state exceeds the message size limit, or a field cannot be serialized or deserialized, an error is
     /// logged and the factory's value takes its place. Passivation, failures and crashes do not keep the state.
     #[track_caller]

@@ -33,6 +33,15 @@ impl NodeBuilder {
     ///   that too, until it is removed after 30 s.
     /// - A cluster on a database server serves reads for 60 s without the store. So a later cluster's start waits 62 s for
     ///   each of its nodes that is silent, unless a member now has that node's address. It then removes those records.
+    ///
+    /// Those 60 s are a lease, which each node records in the store. Nobody waits for the lease of a node that still
+    /// reaches the store, or that reached it when it shut down. If a node crashes while other hosts of its cluster keep
+    /// running, that cluster does not wait, but a second cluster does. So does a cluster that starts on a copy of a
+    /// running cluster's database.
+    ///
+    /// A node that the others have removed from the store's list of hosts also waits when it returns, if it can reach
+    /// the store but not a member that has joined meanwhile and has lost the store. Calls to its durable grains fail
+    /// with `Unavailable` during that wait.
     pub fn exclusive_store(self, enabled: bool) -> Self {
         self.system(|system| system.extension(ExclusiveStore(enabled)))
     }
