@@ -241,6 +241,7 @@ impl FileChange {
 
 /// Inserts a row, which stands for a write by another node: the projection's node cannot see its loss.
 fn insert_during(change: FileChange, folder: &Path, is_first_run: bool) -> rusqlite::Result<()> {
+    const NO_PROGRESS: Option<fn(Progress)> = None;
     let mut db = Connection::open(folder.join("store.db"))?;
     let copy = folder.join("copy.db");
     match change {
@@ -248,7 +249,7 @@ fn insert_during(change: FileChange, folder: &Path, is_first_run: bool) -> rusql
             db.execute_batch("DROP TABLE effects; CREATE TABLE effects (id INT)")?;
         }
         _ if !is_first_run => {}
-        FileChange::Backup | FileChange::Restore => db.backup(MAIN_DB, &copy, None)?,
+        FileChange::Backup | FileChange::Restore => db.backup(MAIN_DB, &copy, NO_PROGRESS)?,
         FileChange::RestoreOfCompactedCopy => {
             db.execute("VACUUM INTO ?", [copy.to_str()])?;
         }
@@ -257,7 +258,7 @@ fn insert_during(change: FileChange, folder: &Path, is_first_run: bool) -> rusql
 
     db.execute_batch("INSERT INTO effects VALUES (1)")?;
     if is_first_run && change.is_restore() {
-        db.restore(MAIN_DB, &copy, None::<fn(Progress)>)?;
+        db.restore(MAIN_DB, &copy, NO_PROGRESS)?;
     }
     Ok(())
 }
