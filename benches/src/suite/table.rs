@@ -13,12 +13,13 @@ pub struct Column {
     pub floor: bool,
 }
 
-/// Returns the ratio of `own`'s rate to that of the fastest other framework.
+/// Returns the ratio of `own`'s rate to that of the fastest other framework. A column whose name starts with
+/// `own` is a variant of the same framework.
 #[must_use]
 pub fn ratio(rows: &[Row], workload: &str, own: &str, columns: &[Column]) -> Option<f64> {
     let others = columns
         .iter()
-        .filter(|column| !column.floor && column.name != own);
+        .filter(|column| !column.floor && !column.name.starts_with(own));
     let best = others
         .filter_map(|column| rate(rows, workload, &column.name))
         .max_by(f64::total_cmp)?;
@@ -186,6 +187,15 @@ mod tests {
         assert_eq!(ratio(&rows(), "tell", "akt", &columns()), Some(2.5));
         assert_eq!(ratio(&rows(), "tell", "fast", &columns()), Some(0.4));
         assert_eq!(ratio(&rows(), "ask", "akt", &columns()), None);
+
+        let mut rows = rows();
+        rows.push(Row::new("tell", "akt-guarded").rate(&[20e6]));
+        let mut columns = columns();
+        columns.push(Column {
+            name: "akt-guarded".to_owned(),
+            floor: false,
+        });
+        assert_eq!(ratio(&rows, "tell", "akt", &columns), Some(2.5));
     }
 
     #[test]
