@@ -45,7 +45,7 @@ fn failed_join_costs_the_cluster_nothing() {
         cluster.wait_for_keys(&ALL);
 
         let history = &cluster.harness.history;
-        assert_eq!(history.count(3, "MemberUnreachable"), 1);
+        assert_eq!(history.count(3, "not all members responded"), 1);
         for (node, line) in &history.lines[lines..] {
             assert!(!line.starts_with("readiness Err"), "node {node}: {line}");
         }
