@@ -134,7 +134,7 @@ codes! {
         "A remote call selects its handler by wire name (the method name, `name` or an `alias`) \
          or by `id`. Give each handler distinct names and a distinct ID."
     NOT_REMOTE "AKT0039" "remoting option on a local handler"
-        "`name`, `alias`, `id` and `idempotent` affect only remote calls, as do `#[default]` and \
+        "`name`, `alias`, `id` and `http` affect only remote calls, as do `#[default]` and \
          `#[rename_from]` on arguments. Private and `local` handlers cannot be called remotely. \
          Remove the option or expose the handler."
     NO_KEY "AKT0040" "missing grain key"

@@ -19,7 +19,7 @@ const OTHERWISE: &[(&str, &str)] = &[
 ];
 
 /// The options that affect only remote calls.
-const REMOTE_OPTIONS: [&str; 5] = ["name", "alias", "id", "idempotent", "http"];
+const REMOTE_OPTIONS: [&str; 4] = ["name", "alias", "id", "http"];
 
 pub(crate) fn dispatch_options(
     mut options: Options,

@@ -136,7 +136,7 @@ pub struct WithStates<A: HasStates>(PhantomData<fn() -> A>);
 #[diagnostic::on_unimplemented(
     message = "this handler option requires a remote actor",
     label = "has no effect",
-    note = "add `#[actor(remote)]` to the struct, or remove `name`, `alias`, `id` and `idempotent`",
+    note = "add `#[actor(remote)]` to the struct, or remove `name`, `alias` and `id`",
     note = "for calls through a `#[protocol(remote)]`, put `name`, `alias` and `#[default]` on \
             the protocol's method"
 )]

@@ -9,5 +9,6 @@ mod dependencies;
 mod environment;
 mod error_texts;
 mod expiry;
+mod failures;
 mod protocols;
 mod replies;

@@ -212,7 +212,7 @@ impl Drop for LoggedAsk {
 
         let calls = &mut *self.log.0.lock();
         calls.open.remove(&number);
-        // A plain actor reports a retryable or internal error even after an ask that has taken effect.
+        // The asks of a plain actor count even if it has only read, or has refused the call.
         if has_own_effect || nested.is_some() {
             calls.last_with_effect = calls.last_with_effect.max(Some((number, self.method)));
         }

@@ -104,10 +104,7 @@ impl AskState {
         {
             self.set_budget(own_deadline);
         }
-        if cfg!(any(feature = "cluster", feature = "persistence"))
-            && inside
-            && let Some(log) = AskLog::current()
-        {
+        if inside && let Some(log) = AskLog::current() {
             self.log(log, target, &message);
         }
         if cfg!(feature = "persistence") && inside && is_gated() {

@@ -64,8 +64,8 @@ impl<A: Actor> Ctx<A> {
     /// # Failed items
     /// If the handler returns a retryable error, the item is delivered again until it has another result, with
     /// delays that grow from 100 ms to 30 s. Later items wait, but other messages do not. So if the handler can
-    /// return such an error, the next item also waits for a deferred reply. After any other error, the item is
-    /// reported as a dead letter, and the stream continues.
+    /// return such an error, the next item also waits for a deferred reply. After any other error, or one that follows
+    /// an ask that may have taken effect, the item is reported as a dead letter, and the stream continues.
     ///
     /// # Panics
     /// A panic in the stream or in `call` ends the stream and fails the actor. So does a retryable error for an

@@ -4,10 +4,11 @@
 //! whose error type can hold a failure is wrapped, even for a tell.
 //!
 //! A failure is *declared* if the error itself is a variant with the status 500 or 503. Any other is found inside
-//! the error, and only for a grain or a durable actor, whose calls may be retried. No failure of such an actor is
+//! the error, and only for a grain or a durable actor, whose calls akt itself may retry. No failure is
 //! retried if the handler's [log](HandlerAsks) has a call that would take effect again.
 
 use std::convert::Infallible;
+use std::sync::OnceLock;
 
 use crate::actor::call::ask_log::HandlerAsks;
 use crate::actor::call::message_context::is_gated;
@@ -53,8 +54,8 @@ impl<T: Send + 'static, E: Wire> FailingReply for Reply<T, E> {
     }
 
     fn watch(&mut self, method: &'static str) {
-        wrap(self, method, |outcome, log| match outcome {
-            Err(AskError::Handler(error)) => find(error, log),
+        wrap(self, method, |outcome, is_retried| match outcome {
+            Err(AskError::Handler(error)) => find(error, is_retried),
             _ => None,
         });
     }
@@ -68,33 +69,21 @@ impl<T: Send + 'static, E: Wire> FailingReply for Reply<Result<T, E>, Infallible
     }
 
     fn watch(&mut self, method: &'static str) {
-        wrap(self, method, |outcome, log| match outcome {
-            Ok(Err(error)) => find(error, log),
+        wrap(self, method, |outcome, is_retried| match outcome {
+            Ok(Err(error)) => find(error, is_retried),
             _ => None,
         });
     }
 }
 
-struct Found {
-    failure: Failure,
-    /// The method of an ask that makes a retry unsafe.
-    unsafe_ask: Option<&'static str>,
-}
-
-/// Without a `log`, only a declared failure counts.
-fn find<E: Wire>(error: &E, log: Option<&HandlerAsks>) -> Option<Found> {
-    let inside = log.and_then(|_| failure_inside(error));
-    let failure = match error.declared_failure() {
-        Some(mut failure) => {
-            failure.is_retryable |= inside.is_some_and(|it| it.is_retryable);
-            failure
-        }
-        None => inside?,
+/// Unless the actor `is_retried`, only a declared failure counts.
+fn find<E: Wire>(error: &E, is_retried: bool) -> Option<Failure> {
+    let inside = is_retried.then(|| failure_inside(error)).flatten();
+    let Some(mut failure) = error.declared_failure() else {
+        return inside;
     };
-    Some(Found {
-        failure,
-        unsafe_ask: log.and_then(HandlerAsks::effective),
-    })
+    failure.is_retryable |= inside.is_some_and(|it| it.is_retryable);
+    Some(failure)
 }
 
 /// Detects whether a reply can hold a failure. If an inherent method applies, rustc prefers it to the
@@ -133,14 +122,27 @@ pub trait NeverFails<'a>: Sized {
 
 impl<'a, T, E> NeverFails<'a> for FailureProbe<'a, T, E> {}
 
-type FindFailure<T, E> = fn(&Outcome<T, E>, Option<&HandlerAsks>) -> Option<Found>;
+type FindFailure<T, E> = fn(outcome: &Outcome<T, E>, is_retried: bool) -> Option<Failure>;
 
 struct FailureWatch<T, E> {
     reply: Reply<T, E>,
     find: FindFailure<T, E>,
     method: &'static str,
     ticket: Option<Ticket>,
+    is_retried: bool,
     asks: Option<HandlerAsks>,
+    /// The unsafe ask when the call was forwarded or stashed. The actor's later asks belong to other calls.
+    at_handover: OnceLock<Option<&'static str>>,
+}
+
+impl<T, E> FailureWatch<T, E> {
+    /// Returns the method of an ask that a retry of the call would repeat.
+    fn unsafe_ask(&self) -> Option<&'static str> {
+        match self.at_handover.get() {
+            Some(ask) => *ask,
+            None => self.asks.as_ref()?.effective(),
+        }
+    }
 }
 
 fn wrap<T: Send + 'static, E: Send + 'static>(
@@ -153,35 +155,24 @@ fn wrap<T: Send + 'static, E: Send + 'static>(
         find,
         method,
         ticket: Ticket::current(),
-        asks: begin_ask_log(),
+        is_retried: is_retried(),
+        asks: current::actor().map(|actor| HandlerAsks::begin(actor.base().begin_ask_log())),
+        at_handover: OnceLock::new(),
     }));
 }
 
-fn begin_ask_log() -> Option<HandlerAsks> {
-    if !is_retried() {
-        return None;
-    }
-    Some(HandlerAsks::begin(current::actor()?.base().begin_ask_log()))
-}
-
-impl Found {
-    #[cold]
-    fn into_fault(self, method: &str) -> AskFault {
-        let Some(ask) = self.unsafe_ask else {
-            log(method, &self.failure);
-            return self.failure.into();
-        };
-        let failure = Failure {
-            is_retryable: false,
-            text: format!(
-                "{}; it is not retried, because its ask `{ask}` may have taken effect; give that ask an \
-                 idempotency key, or mark its handler `idempotent`",
-                self.failure.text
-            ),
-        };
-        log(method, &failure);
-        AskFault::ReplyNotSent(failure.text.into())
-    }
+/// Returns the fault of a call that has failed after `ask`, which a retry would repeat.
+#[cold]
+fn after_ask(method: &str, error: &str, ask: &str) -> AskFault {
+    let failure = Failure {
+        is_retryable: false,
+        text: format!(
+            "{error}; it is not retried, because its ask `{ask}` may have taken effect; give that ask an \
+             idempotency key, or mark its handler `idempotent`"
+        ),
+    };
+    log(method, &failure);
+    AskFault::ReplyNotSent(failure.text.into())
 }
 
 fn log(method: &str, failure: &Failure) {
@@ -206,8 +197,19 @@ fn log(method: &str, failure: &Failure) {
 
 impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for FailureWatch<T, E> {
     fn complete(self: Box<Self>, outcome: Outcome<T, E>) {
-        let fault = match ((self.find)(&outcome, self.asks.as_ref()), outcome) {
-            (Some(found), _) => found.into_fault(self.method),
+        let fault = match ((self.find)(&outcome, self.is_retried), outcome) {
+            (Some(failure), _) if let Some(ask) = self.unsafe_ask() => {
+                after_ask(self.method, &failure.text, ask)
+            }
+            (None, Err(AskError::Unavailable(why) | AskError::Internal(why)))
+                if let Some(ask) = self.unsafe_ask() =>
+            {
+                after_ask(self.method, &why, ask)
+            }
+            (Some(failure), _) => {
+                log(self.method, &failure);
+                failure.into()
+            }
             // The actor to which the handler has forwarded the ask has logged it.
             (None, Err(AskError::Unavailable(why))) => AskFault::Unavailable(why),
             (None, outcome) => return self.reply.complete(outcome),
@@ -243,6 +245,10 @@ impl<T: Send + 'static, E: Send + 'static> ReplyPort<T, E> for FailureWatch<T, E
     }
 
     fn passes(&self, handover: Handover) {
+        if matches!(handover, Handover::Forwarded | Handover::Back(_)) {
+            let ask = self.unsafe_ask();
+            self.at_handover.get_or_init(|| ask);
+        }
         self.reply.passes(handover);
     }
 }
