@@ -113,8 +113,10 @@ impl Score {
     }
 }
 
-/// Each activation changes itself with a call.
-#[grain(key = u64, name = "LiveCache", idle = "2s")]
+static CACHE_STARTS: AtomicU32 = AtomicU32::new(0);
+
+/// Each activation changes itself with a call, and is soon passivated.
+#[grain(key = u64, name = "LiveCache", idle = "100ms")]
 #[derive(Default)]
 struct Cache(bool);
 
@@ -122,6 +124,7 @@ struct Cache(bool);
 impl Cache {
     #[on(start)]
     fn start(&mut self, ctx: &mut Ctx<Self>) {
+        CACHE_STARTS.fetch_add(1, Ordering::SeqCst);
         ctx.this().fill().tell().unwrap();
     }
 
@@ -133,6 +136,29 @@ impl Cache {
     #[handler]
     pub fn is_filled(&self) -> bool {
         self.0
+    }
+}
+
+/// Like `Score`, but it is durable, and the score is in a transient field.
+#[grain(key = u64, name = "LiveBoard", idle = "2s", durable)]
+#[derive(Default)]
+struct Board {
+    changes: u32,
+    #[transient]
+    score: u32,
+}
+
+#[handlers]
+impl Board {
+    #[handler]
+    pub fn set(&mut self, score: u32) {
+        self.changes += 1;
+        self.score = score;
+    }
+
+    #[handler]
+    pub fn score(&self) -> u32 {
+        self.score
     }
 }
 
@@ -671,11 +697,11 @@ fn stop_hook_refreshes_views_without_a_loop() {
     assert_eq!(counts.all(), ["0", "1", "10", "11"]);
 }
 
-/// Starts two nodes. Node 1 hosts the grains that are not durable.
+/// Starts two nodes. Node 1 hosts the grains that lose state when they stop.
 fn volatile_cluster() -> Simulation {
     let mut sim = Simulation::new(seed(), 2, |index, node| match index {
         0 => node,
-        _ => node.grain::<Score>().grain::<Cache>(),
+        _ => node.grain::<Score>().grain::<Board>().grain::<Cache>(),
     });
     sim.start_all();
     sim.run_for(SECOND * 2);
@@ -693,53 +719,66 @@ fn assert_stays_passivated(sim: &mut Simulation) {
 
 #[test]
 fn view_drops_the_state_that_its_grain_has_lost() {
-    let mut sim = volatile_cluster();
-    let set = |sim: &mut Simulation, score: u32| {
-        sim.run_on(0, move |node| async move {
-            node.grain::<Score>(1).set(score).await.unwrap();
-        });
-    };
+    for is_durable in [false, true] {
+        let mut sim = volatile_cluster();
+        let set = |sim: &mut Simulation, score: u32| {
+            sim.run_on(0, move |node| async move {
+                match is_durable {
+                    true => node.grain::<Board>(1).set(score).await.unwrap(),
+                    false => node.grain::<Score>(1).set(score).await.unwrap(),
+                }
+            });
+        };
 
-    // This change precedes the subscription.
-    set(&mut sim, 1);
-    let scores = Log::default();
-    let log = scores.clone();
-    let _task = sim.spawn(0, move |node| async move {
-        let view = node.grain::<Score>(1).minus(0).watch();
-        record(view, log).await;
-    });
-    expect(&mut sim, &scores, "0");
-
-    // Each of these changes the activation that the last refresh has started.
-    for (score, end) in [(2, "passivate"), (3, "stop"), (4, "kill")] {
-        set(&mut sim, score);
-        expect(&mut sim, &scores, &score.to_string());
-        sim.run_on(1, move |node| async move {
-            match end {
-                "stop" => node.grain::<Score>(1).stop(),
-                "kill" => node.grain::<Score>(1).kill(),
-                _ => {}
+        // This change precedes the subscription.
+        set(&mut sim, 1);
+        let scores = Log::default();
+        let log = scores.clone();
+        let _task = sim.spawn(0, move |node| async move {
+            match is_durable {
+                true => record(node.grain::<Board>(1).score().watch(), log).await,
+                false => record(node.grain::<Score>(1).minus(0).watch(), log).await,
             }
         });
         expect(&mut sim, &scores, "0");
-    }
 
-    assert_stays_passivated(&mut sim);
-    assert_eq!(scores.all(), ["1", "0", "2", "0", "3", "0", "4", "0"]);
+        // Each of these changes the activation that the last refresh has started.
+        let ends = ["passivate", "stop", "kill"].into_iter().cycle();
+        for (score, end) in (2..=13).zip(ends) {
+            set(&mut sim, score);
+            expect(&mut sim, &scores, &score.to_string());
+            sim.run_on(1, move |node| async move {
+                match (end, is_durable) {
+                    ("stop", true) => node.grain::<Board>(1).stop(),
+                    ("stop", false) => node.grain::<Score>(1).stop(),
+                    ("kill", true) => node.grain::<Board>(1).kill(),
+                    ("kill", false) => node.grain::<Score>(1).kill(),
+                    _ => {}
+                }
+            });
+            expect(&mut sim, &scores, "0");
+        }
+
+        assert_stays_passivated(&mut sim);
+        let expected = (1..=13).flat_map(|score| [score.to_string(), "0".to_owned()]);
+        assert_eq!(scores.all(), Vec::from_iter(expected));
+    }
 }
 
 #[test]
-fn view_does_not_reactivate_a_grain_that_changes_at_each_start_forever() {
+fn view_reactivates_a_grain_that_changes_at_each_start_at_a_limited_rate() {
     let mut sim = volatile_cluster();
-    let seen = Log::default();
-    let log = seen.clone();
     let _task = sim.spawn(0, move |node| async move {
         let view = node.grain::<Cache>(1).is_filled().watch();
-        record(view, log).await;
+        record(view, Log::default()).await;
     });
-    expect(&mut sim, &seen, "true");
-    sim.run_for(SECOND * 60);
-    assert_stays_passivated(&mut sim);
+    sim.run_for(SECOND * 10);
+
+    let before = CACHE_STARTS.load(Ordering::SeqCst);
+    sim.run_for(SECOND * 50);
+    let starts = CACHE_STARTS.load(Ordering::SeqCst) - before;
+    // Each activation follows a pause of five seconds.
+    assert!((8..=10).contains(&starts), "{starts}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The subscriptions to the grains of one kind, on the node that hosts them.
 
 use std::collections::{BTreeMap, HashMap};
+use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -28,6 +29,9 @@ use crate::wire::KeyBytes;
 
 /// Joins and leaves within this time refresh the views once.
 const PRESENCE_DELAY: Duration = Duration::from_millis(100);
+
+/// Limits how often the views reactivate a grain whose every stop loses or changes state.
+const STOP_REFRESH_DELAY: Duration = Duration::from_secs(5);
 
 /// The most values that one durable step can broadcast.
 const STEP_BROADCASTS: usize = 1024;
@@ -196,7 +200,8 @@ pub(in crate::grain) fn receive_moved(host: &Arc<Host>, key: &[u8], subscription
 
 /// Closes the grain's subscriptions when it has moved, and removes it when it has none.
 async fn monitor(host: Arc<Host>, key: KeyBytes, feeds: Arc<Feeds>) {
-    let mut presence = std::pin::pin!(feeds.report_presence());
+    let mut presence = pin!(feeds.refresh_after(&feeds.presence_changed, PRESENCE_DELAY));
+    let mut stops = pin!(feeds.refresh_after(&feeds.grain_stopped, STOP_REFRESH_DELAY));
     while !host.live.retire(&key, &feeds) {
         tokio::select! {
             biased;
@@ -204,6 +209,7 @@ async fn monitor(host: Arc<Host>, key: KeyBytes, feeds: Arc<Feeds>) {
             _ = new_owner(&host, key.as_slice()) => Box::pin(hand_over(&host, &key, &feeds)).await,
             () = feeds.missed_expired() => feeds.state.lock().missed = None,
             () = &mut presence => {}
+            () = &mut stops => {}
         }
     }
 }
@@ -225,6 +231,7 @@ pub(super) struct Feeds {
     /// The feeds may have become empty, or have a new deadline.
     changed: Notify,
     presence_changed: Notify,
+    grain_stopped: Notify,
     held: Mutex<Vec<HeldBroadcast>>,
 }
 
@@ -386,11 +393,11 @@ impl Feeds {
         }
     }
 
-    /// Never returns.
-    async fn report_presence(&self) {
+    /// Refreshes the views `delay` after each `signal`. It never returns.
+    async fn refresh_after(&self, signal: &Notify, delay: Duration) {
         loop {
-            self.presence_changed.notified().await;
-            time::sleep(PRESENCE_DELAY).await;
+            signal.notified().await;
+            time::sleep(delay).await;
             self.state.lock().notify();
         }
     }
@@ -491,6 +498,10 @@ impl Subscribers for Feeds {
 
     fn notify(&self) {
         self.state.lock().notify();
+    }
+
+    fn notify_later(&self) {
+        self.grain_stopped.notify_one();
     }
 
     fn has_views(&self) -> bool {

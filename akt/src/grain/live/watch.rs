@@ -83,10 +83,10 @@ pub(super) fn decode<T: Wire>(system: &ActorSystem, bytes: &[u8]) -> Result<T, A
 /// moves or restarts, and retries transient faults. It ends after any error other than
 /// [`AskError::Handler`] and [`AskError::Rejected`].
 ///
-/// Ten consecutive failed starts of the grain also end it. A stop refreshes the view if the grain is not durable, or
-/// if a stop hook changes stored state. That activates the grain again. To prevent a loop, the next stop refreshes
-/// it only if the state has changed again and someone other than a subscriber has called the grain in between, and
-/// only for eight consecutive stops.
+/// Ten consecutive failed starts of the grain also end it. A stop refreshes the view if the grain has fields that
+/// are not stored, or if a stop hook changes stored state. That activates the grain again. To prevent a loop, the
+/// next stop refreshes it only if the state has changed again and someone other than a subscriber has called the
+/// grain in between. After eight such stops in a row, each refresh waits for five seconds.
 ///
 /// A deletion ends the view if the grain's node can be reached within a minute. While a grain whose row has no
 /// state, events or waiting calls is active only for subscribers, it may store nothing. If a hook, timer or pipe

@@ -18,9 +18,9 @@ use crate::actor::step::{Access, Gate};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::base::panic::contain;
 
-/// The most consecutive activations whose stop refreshes the views. A start hook can make other actors
-/// call the grain, so calls do not prove that it is in use.
-const STOP_REFRESHES: u32 = 8;
+/// The number of consecutive activations whose stop refreshes the views at once. Later ones do so after a
+/// pause, because a start hook can make actors call the grain, so calls do not prove that it is in use.
+const PROMPT_STOP_REFRESHES: u32 = 8;
 
 /// Runs the call hook for a subscription.
 pub(crate) type Permits<'a> = &'a mut dyn FnMut(&CallInfo) -> bool;
@@ -32,6 +32,9 @@ pub(crate) trait Subscribers: Send + Sync {
 
     /// Makes the views read again.
     fn notify(&self);
+
+    /// Like [`notify`](Self::notify), after a pause of some seconds.
+    fn notify_later(&self);
 
     /// Returns `false` if all subscriptions are to broadcasts.
     fn has_views(&self) -> bool;
@@ -70,14 +73,20 @@ pub(in crate::actor::cell) struct Subscribed {
 }
 
 impl Subscribed {
-    /// Makes the views read from the next activation, unless too many stops in a row have done so.
+    /// Makes the views read from the next activation, unless this one has existed only for their last read.
     fn refresh_at_stop(&self) {
-        // Without a limit, a hook that always changes the state would keep the grain active.
-        let limit = if self.was_called { STOP_REFRESHES } else { 1 };
-        if self.stop_refreshes < limit && self.subscribers.has_views() {
-            self.subscribers
-                .swap_stop_refreshes(self.stop_refreshes + 1);
+        // Otherwise, a hook that always changes the state would keep the grain active.
+        let is_only_for_views = self.stop_refreshes > 0 && !self.was_called;
+        if is_only_for_views || !self.subscribers.has_views() {
+            return;
+        }
+
+        let count = self.stop_refreshes.saturating_add(1);
+        self.subscribers.swap_stop_refreshes(count);
+        if count <= PROMPT_STOP_REFRESHES {
             self.subscribers.notify();
+        } else {
+            self.subscribers.notify_later();
         }
     }
 }
@@ -239,9 +248,11 @@ impl Turn<'_> {
         }
     }
 
-    /// Refreshes the views of a grain that is not durable, because its state ends with this activation.
+    /// Refreshes the views of a grain that has fields which end with this activation.
     pub(super) fn report_lost_state(&mut self) {
-        if !self.has_subscribers() || self.vtable().is_durable() {
+        let durable = self.vtable().durable.as_ref();
+        let is_fully_stored = durable.is_some_and(|durable| !durable.has_transient_fields);
+        if !self.has_subscribers() || is_fully_stored {
             return;
         }
         let base = self.base();

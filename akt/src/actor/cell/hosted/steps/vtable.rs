@@ -14,6 +14,8 @@ use crate::actor::{Actor, HandlerOptions, InboundCall, Protocol, WireProtocol};
 pub(in crate::actor::cell) struct DurableVTable {
     pub(super) open: Open,
     pub(super) has_abort_hook: bool,
+    #[cfg(feature = "cluster")]
+    pub(in crate::actor::cell::hosted) has_transient_fields: bool,
     pub(super) undo_check: Option<UndoCheck>,
     pub(super) methods: MethodTable,
     pub(super) stored: fn(&mut dyn Any) -> &mut dyn StoredState,
@@ -42,6 +44,8 @@ impl DurableVTable {
             undo_check: UndoCheck::of::<A>(),
             open: durability.open,
             has_abort_hook: A::HAS_ABORT,
+            #[cfg(feature = "cluster")]
+            has_transient_fields: durability.has_transient_fields,
             methods: MethodTable::of::<A::Protocol>(),
             stored: stored::<A>,
             admit: admit::<A::Protocol>,
