@@ -607,8 +607,25 @@ async fn codec_is_hidden_only_with_a_redacted_field_and_survives_a_replacement()
     assert_eq!(keyring.read().await.unwrap(), (5, pins));
 }
 
+#[message(codec = json, name = "Lock")]
+#[derive(serde::Serialize, serde::Deserialize)]
+struct OldCodedLock {
+    pin: Pin,
+}
+
+/// It reads any JSON, also that of its neighbors.
+#[message(codec = json)]
+#[derive(PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+#[serde(untagged)]
+enum Tag {
+    Text(String),
+    Table(BTreeMap<String, String>),
+}
+
 #[message(name = "Opened")]
 struct OldOpened {
+    pair: (Tag, Option<OldCodedLock>),
+    by_tag: BTreeMap<Tag, OldCodedLock>,
     #[redact]
     code: String,
     room: String,
@@ -620,12 +637,14 @@ struct OldOpened {
     label: String,
 }
 
-#[message(codec = json, drop_fields("pin"))]
+#[message(codec = json, name = "Lock", drop_fields("pin"))]
 #[derive(serde::Serialize, serde::Deserialize)]
 struct LockWithoutPin {}
 
 #[message(drop_fields("code", "room", "pin"))]
 struct Opened {
+    pair: (Tag, Option<LockWithoutPin>),
+    by_tag: BTreeMap<Tag, LockWithoutPin>,
     lock: LockWithoutPin,
     #[rename_from = "label"]
     #[message(codec = json)]
@@ -640,7 +659,11 @@ struct OldDoor;
 impl OldDoor {
     #[handler]
     pub fn open(&self, pin: Pin, ctx: &mut Ctx<Self>) {
+        let tag = || Tag::Text("blue".into());
+        let lock = || OldCodedLock { pin: pin.clone() };
         ctx.emit(OldOpened {
+            pair: (tag(), Some(lock())),
+            by_tag: [(tag(), lock())].into(),
             code: pin.0.clone(),
             room: "hall".into(),
             pin: pin.clone(),
@@ -678,7 +701,10 @@ async fn dropped_field_is_shown_only_if_it_is_known_to_be_unmarked() {
     let node = builder(store).grain::<Door>().start().await.unwrap();
     node.grain::<Door>(0).knock().await.unwrap();
     let stored = node.stored::<Door>().entity(&0).unwrap();
+    let pair = json!([{ "utf8": r#""blue""# }, "<redacted>"]);
     let expected = json!({
+        "pair": pair,
+        "by_tag": [pair],
         "code": "<redacted>",
         "room": "hall",
         "pin": "<redacted>",

@@ -47,7 +47,7 @@ pub(super) struct Renderer<'a> {
     shapes: &'a Shapes,
     depth: usize,
     hides_redacted: bool,
-    /// The codecs of the innermost field, if the type declares it.
+    /// The codecs at this position of the innermost field, if the type declares it.
     codecs: Option<&'a Codecs>,
     /// Without it, a `Uuid` and JSON are rendered as the bytes that they are encoded as.
     is_typed: bool,
@@ -120,6 +120,12 @@ impl<'a> Renderer<'a> {
         }
     }
 
+    /// Moves to an element of a tuple, or to the keys (0) or the values (1) of a map.
+    fn part(mut self, index: usize) -> Self {
+        self.codecs = self.codecs.and_then(|codecs| codecs.part(index));
+        self
+    }
+
     fn may_be_secret(self, shape: &Shape, bytes: &[u8]) -> bool {
         match shape {
             Shape::Bytes | Shape::Json => self.codecs.is_none_or(|it| it.may_be_secret(bytes)),
@@ -163,7 +169,9 @@ impl<'a> Renderer<'a> {
         }
         let items = indices.map(|index| match shape {
             Shape::List(item, _) => self.next(item, input),
-            Shape::Tuple(parts) => self.next(parts.get(index).unwrap_or(OPAQUE), input),
+            Shape::Tuple(parts) => self
+                .part(index)
+                .next(parts.get(index).unwrap_or(OPAQUE), input),
             _ => self.next(OPAQUE, input),
         });
         items.collect::<Option<_>>().map(Rendered::array)
@@ -172,11 +180,11 @@ impl<'a> Renderer<'a> {
     fn map(self, key: &Shape, item: &Shape, input: &mut Cursor<'_>) -> Option<Rendered> {
         let keys = Self {
             is_in_key: true,
-            ..self
+            ..self.part(0)
         };
         let mut entries = Vec::new();
         for _ in 0..input.count()? {
-            entries.push([keys.next(key, input)?, self.next(item, input)?]);
+            entries.push([keys.next(key, input)?, self.part(1).next(item, input)?]);
         }
         let is_scalar = |[key, _]: &[Rendered; 2]| {
             matches!(key, Rendered::Value(Value::String(_) | Value::Number(_)))
