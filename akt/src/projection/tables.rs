@@ -121,8 +121,9 @@ pub(super) async fn manifest_update(
         None if wanted.tables.is_empty() => return Ok(statements),
         None => statements.push(Statement::new(manifest::CREATE, ())),
     }
-    statements.extend(wanted.tables.iter().map(|table| select_one(table)));
+    // The checks come last, because a store recognizes the update by its first statement.
     statements.extend(wanted.statements());
+    statements.extend(wanted.tables.iter().map(|table| select_one(table)));
     Ok(statements)
 }
 

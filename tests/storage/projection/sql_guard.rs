@@ -91,6 +91,40 @@ async fn sql_stays_in_its_transaction_on_postgres() {
     check_statements(&store, &refused, &allowed).await;
 }
 
+#[tokio::test]
+async fn temporary_objects_end_with_their_transaction_on_sqlite() {
+    const COPY: &str = "INSERT INTO notes SELECT 'a', 1 FROM t";
+    let folder = tempfile::tempdir().unwrap();
+    let store = SqliteStore::open(folder.path().join("store.db"))
+        .await
+        .unwrap();
+    assert_eq!(save(&store, "p", &[CREATE]).await, SaveOutcome::Committed);
+    let cases: [&[&str]; _] = [
+        &["CREATE TEMP TABLE t AS SELECT 1", COPY],
+        &["CREATE TABLE \"temp\".t AS SELECT 1", COPY],
+        &["CREATE TEMP VIEW t AS SELECT 1", COPY],
+        &["CREATE TEMP TABLE akt_projections (name TEXT)"],
+        &["CREATE TEMP TRIGGER t BEFORE INSERT ON akt_offsets BEGIN SELECT RAISE(FAIL, 'no'); END"],
+        &[
+            "CREATE TEMP TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT)",
+            "CREATE TEMP TABLE \"a \"\"child\" (id INT UNIQUE REFERENCES t)",
+            "INSERT INTO t VALUES (1)",
+            "INSERT INTO \"a \"\"child\" VALUES (1)",
+            COPY,
+        ],
+    ];
+    for statements in cases {
+        for round in 0..2 {
+            let outcome = save(&store, &format!("{round} {statements:?}"), statements).await;
+            assert_eq!(outcome, SaveOutcome::Committed, "{statements:?}");
+        }
+    }
+
+    let copies = cases.iter().filter(|case| case.contains(&COPY)).count();
+    let notes = select(&store, "SELECT count(*) FROM notes").await;
+    assert_eq!(notes, [[Value::from(2 * copies)]]);
+}
+
 /// Changes of a PostgreSQL session that the check of the text does not see.
 const HIDDEN: [&str; 13] = [
     "DO $$ BEGIN SET work_mem = '77MB'; END $$",
@@ -202,6 +236,60 @@ async fn session_is_restored_behind_a_pooler() {
     let pooler = std::env::var("AKT_TEST_PGBOUNCER").unwrap();
     let url = format!("{pooler}/{}", direct.rsplit_once('/').unwrap().1);
     check_session(&with_one_connection(&url).await).await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn prepared_statements_of_a_function_lose_no_event() {
+    let preparing = Projection::sql("p", accounts(), |event, sql| {
+        sql.execute("INSERT INTO notes VALUES ('a', $1)", (amount(&event),));
+        match amount(&event) {
+            1 | 2 => sql.execute("DO $$ BEGIN EXECUTE 'PREPARE a AS SELECT 1'; END $$", ()),
+            _ => sql.execute("DO $$ BEGIN EXECUTE 'DEALLOCATE ALL'; END $$", ()),
+        }
+        Ok(())
+    });
+    let url = format!("{}?pool_max=1", postgres("prepared").await);
+    let (node, projection) = start(url, preparing.setup_sql([CREATE])).await;
+    for amount in 1..=4 {
+        deposit(&node, "a", [amount]).await;
+        caught_up(&projection).await;
+    }
+    let projections = node.projections();
+    let sum = projections.query("SELECT sum(\"commit\") FROM notes", ());
+    assert_eq!(sum.await.unwrap()[0][0].as_i64(), Some(1 + 2 + 3 + 4));
+    node.shutdown().await;
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn settings_of_a_setup_do_not_move_its_manifest() {
+    for (index, setting) in [
+        "SET LOCAL search_path = reports",
+        "SET LOCAL ROLE pg_monitor",
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        let projection = Projection::sql("p", accounts(), |_, _| Ok(()));
+        let setup = [
+            "CREATE SCHEMA reports",
+            "CREATE TABLE reports.notes (note TEXT)",
+            setting,
+        ];
+        let projection = projection.setup_sql(setup).tables(["reports.notes"]);
+        let (node, projection) =
+            start(postgres(&format!("manifest_{index}")).await, projection).await;
+        caught_up(&projection).await;
+        let projections = node.projections();
+        let names = projections.query("SELECT max(table_name) FROM akt_projection_tables", ());
+        assert_eq!(
+            names.await.unwrap(),
+            [[Value::from("reports.notes")]],
+            "{setting}"
+        );
+        node.shutdown().await;
+    }
 }
 
 #[tokio::test]

@@ -17,6 +17,7 @@ pub(crate) const CREATE: &str = "
 #[allow(dead_code, reason = "projections and PostgreSQL are optional")]
 pub(crate) const FIND_IN_POSTGRES: &str = "
     SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'akt_projection_tables'";
+const DELETE: &str = "DELETE FROM akt_projection_tables WHERE projection = $1";
 pub(crate) const SELECT: &str = "
     SELECT projection, ordinal, table_name, setup FROM akt_projection_tables ORDER BY 1, 2";
 
@@ -65,7 +66,6 @@ impl Manifest {
 
     /// Returns the statements that replace the projection's stored manifest with this one.
     pub(crate) fn statements(&self) -> Vec<Statement> {
-        const DELETE: &str = "DELETE FROM akt_projection_tables WHERE projection = $1";
         const INSERT: &str = "INSERT INTO akt_projection_tables VALUES ($1, $2, $3, $4)";
         let mut statements = vec![Statement::new(DELETE, (&self.projection,))];
         statements.extend(
@@ -75,6 +75,16 @@ impl Manifest {
         );
         statements
     }
+}
+
+/// Divides a write into the user's statements and the update of a manifest, which follows them and begins with
+/// [`CREATE`] or with [`Manifest::statements`].
+#[cfg(feature = "postgres")]
+pub(crate) fn split_off_update(statements: &[Statement]) -> (&[Statement], &[Statement]) {
+    let first = statements
+        .iter()
+        .position(|it| it.sql == CREATE || it.sql == DELETE);
+    statements.split_at(first.unwrap_or(statements.len()))
 }
 
 pub(crate) fn quote(identifier: &str) -> String {

@@ -90,16 +90,12 @@ impl ProjectionStore for PostgresStore {
                     }
                 }
                 let outcome = match is_changed {
-                    true => execute(&transaction, &write.statements).await?,
+                    true => execute_with_manifest(&transaction, &write.statements).await?,
                     false => SaveOutcome::Conflict,
                 };
                 if outcome != SaveOutcome::Committed {
                     transaction.rollback().await?;
                     return Ok(Some(outcome));
-                }
-                if write.statements.iter().any(|it| it.sql == manifest::CREATE) {
-                    let transfer = owners::transfer_new();
-                    transaction.client().batch_execute(&transfer).await?;
                 }
                 match transaction.commit().await {
                     Ok(()) => Ok(Some(outcome)),
@@ -278,6 +274,37 @@ async fn select(
         client.query(&prepared, &bound(statement)).await?
     };
     Ok(rows.iter().map(values).collect())
+}
+
+/// Runs a write's statements. An update of the manifest does not see the user's settings, and neither will a backup.
+async fn execute_with_manifest(
+    transaction: &Transaction<'_>,
+    statements: &[Statement],
+) -> Result<SaveOutcome, Error> {
+    let (of_user, update) = manifest::split_off_update(statements);
+    let outcome = execute(transaction, of_user).await?;
+    if outcome != SaveOutcome::Committed || update.is_empty() {
+        return Ok(outcome);
+    }
+
+    // The user's deferred triggers need the user's settings.
+    let deferred = transaction
+        .client()
+        .batch_execute("SET CONSTRAINTS ALL IMMEDIATE");
+    if let Err(error) = deferred.await {
+        return rejection(statements.len(), error);
+    }
+    transaction.restore_settings().await?;
+    let mut outcome = execute(transaction, update).await?;
+    if let SaveOutcome::Rejected { statement, .. } = &mut outcome {
+        *statement += of_user.len();
+    } else if update.iter().any(|it| it.sql == manifest::CREATE) {
+        transaction
+            .client()
+            .batch_execute(&owners::transfer_new())
+            .await?;
+    }
+    Ok(outcome)
 }
 
 /// Runs a projection's statements in order, without waiting for each result.

@@ -14,6 +14,7 @@ mod queries;
 mod read_only;
 pub(in crate::persistence) mod rename;
 mod secondary;
+mod session;
 mod timeline;
 mod url;
 

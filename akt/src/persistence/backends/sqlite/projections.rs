@@ -6,7 +6,7 @@ use rusqlite::types::ValueRef;
 use rusqlite::{Connection, ErrorCode, OptionalExtension, Result, Row};
 
 use super::queries::{bytes, number};
-use super::{SqliteStore, blocking, commit_failed, failed};
+use super::{SqliteStore, blocking, commit_failed, failed, session};
 use crate::persistence::records::format::rejected;
 use crate::persistence::store::projections::{SELECT_HISTORIES, TIMELINE_CHANGED};
 use crate::persistence::store::sql_guard::{self, Dialect};
@@ -173,6 +173,9 @@ fn save(db: &Connection, write: &ProjectionWrite) -> Result<SaveOutcome> {
                 reason,
             });
         }
+    }
+    if !write.statements.is_empty() {
+        session::drop_temporary_objects(db)?;
     }
     Ok(SaveOutcome::Committed)
 }
