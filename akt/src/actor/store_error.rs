@@ -82,7 +82,7 @@ pub enum StoreErrorKind {
     Taken,
     /// A unique value cannot be claimed until its index has been built.
     IndexIncomplete,
-    /// Events of an entity were deleted before a query has read them. The query continues after them.
+    /// Events were deleted before a query has read them. The query continues after them.
     EventsDeleted,
 }
 

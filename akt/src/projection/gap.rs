@@ -1,10 +1,12 @@
-//! Notices that events of an entity were deleted before a query has read them.
+//! Notices that events were deleted before a query has read them.
 //!
-//! An entity's events have consecutive numbers, which continue after a deletion or an erasure.
+//! An entity's events have consecutive numbers, which continue after a deletion or an erasure. Those of a slice have
+//! consecutive positions.
 
+use super::page::{Page, position};
 use crate::actor::{StoreError, StoreErrorKind};
 use crate::persistence::Store;
-use crate::persistence::store::{EntityId, Event, bounded};
+use crate::persistence::store::{EntityId, Event, Positions, bounded};
 
 /// Adds an error wherever `events`, which follow the event `seen`, skip numbers.
 pub(super) fn insert_errors(mut seen: u64, events: Vec<Event>) -> Vec<Result<Event, StoreError>> {
@@ -44,6 +46,24 @@ pub(super) fn deleted(entity: &EntityId, after: u64, last: u64) -> StoreError {
         "the `{}` no longer has events {} to {last}; read its state again, or raise `keep_events`",
         entity.kind,
         after + 1
+    );
+    StoreError::new(StoreErrorKind::EventsDeleted, detail)
+}
+
+/// Counts the events that were written after the heads were at `start`, and are missing from `pages`.
+pub(super) fn count_missing(pages: &[Page], start: &Positions) -> u64 {
+    let missing = |Page { range, events }: &Page| {
+        let after = range.after.max(position(start, range.slice));
+        let found = events.iter().filter(|event| event.position > after).count();
+        range.to.saturating_sub(after).saturating_sub(found as u64)
+    };
+    pages.iter().map(missing).sum()
+}
+
+/// Returns the error for the events that a live query of a kind has missed.
+pub(super) fn missed(kind: &str, count: u64) -> StoreError {
+    let detail = format!(
+        "`{kind}` no longer has {count} of its new events; use a projection, for which deleted events are kept"
     );
     StoreError::new(StoreErrorKind::EventsDeleted, detail)
 }

@@ -30,7 +30,11 @@ use crate::wire::GrainKey;
 ///
 /// A query of one entity yields [`EventsDeleted`] in place of the events that `keep_events`, a deletion or an
 /// erasure has removed before it has read them. A live query does so when it finds the next event. A query after
-/// event 0 begins with the first event that remains. A query of state changes skips the outdated ones without an error.
+/// event 0 begins with the first event that remains.
+///
+/// A query of a kind begins with the events that remain. A live one yields [`EventsDeleted`] if an event that is written
+/// after its first poll is deleted before it has read that event. A query of state changes skips the outdated ones
+/// without an error.
 ///
 /// If the store loses events that the query has passed, new ones take their positions. Rather than
 /// skip those, the stream ends with [`Rewound`]. So does one whose [`Offset`] is past the last event,
@@ -121,12 +125,7 @@ impl<K: GrainKey, T: Send + 'static> Feed<K, T> {
 
     /// Like [`history`](Self::history), but then waits for new events.
     pub fn live(self, system: &ActorSystem, offset: Offset) -> EventStream<K, T> {
-        self.stream(
-            system,
-            Ok(Cursor::Kind(offset.0.into())),
-            true,
-            Gaps::Skipped,
-        )
+        self.stream(system, Ok(Cursor::Kind(offset.0.into())), true, self.gaps())
     }
 
     fn stream(
@@ -187,6 +186,10 @@ struct Reader {
     wakeups: Option<Wakeups>,
     /// The heads when the last read began.
     heads: Option<Positions>,
+    /// The heads at the first read of a kind whose gaps are reported.
+    start: Option<Positions>,
+    /// The number of events after `start` that were deleted, and are not reported yet.
+    missed: u64,
     /// `None` until the first read.
     marks: Option<Marks>,
     reads: usize,
@@ -212,6 +215,8 @@ impl Reader {
             live: is_live.then(|| Heads::subscribe(system, kind)),
             wakeups,
             heads: None,
+            start: None,
+            missed: 0,
             marks: None,
             reads: 0,
         });
@@ -232,8 +237,17 @@ impl Reader {
         &mut self,
     ) -> Result<Option<Vec<Result<store::Event, StoreError>>>, StoreError> {
         let (&Cursor::Entity(_, seen), Gaps::Reported) = (&self.cursor, self.gaps) else {
-            let events = self.next().await?;
-            return Ok(events.map(|events| events.into_iter().map(Ok).collect()));
+            let Some(events) = self.next().await? else {
+                return Ok(None);
+            };
+            let missed = std::mem::take(&mut self.missed);
+            let error = (missed > 0).then(|| Err(gap::missed(self.kind, missed)));
+            return Ok(Some(
+                error
+                    .into_iter()
+                    .chain(events.into_iter().map(Ok))
+                    .collect(),
+            ));
         };
         if let Some(events) = self.next().await? {
             return Ok(Some(gap::insert_errors(seen, events)));
@@ -329,6 +343,10 @@ impl Reader {
                 Ok((!events.is_empty()).then_some(events))
             }
             Cursor::Kind(offsets) => {
+                // The polled heads may be out of date, or unknown.
+                if matches!(self.gaps, Gaps::Reported) && self.start.is_none() {
+                    self.start = Some(bounded(store.projections().heads(self.kind)).await?);
+                }
                 let heads = match self.heads {
                     Some(heads) => heads,
                     None => *self
@@ -339,9 +357,12 @@ impl Reader {
                 let ranges = page::unread(offsets, &heads);
                 self.reads = self.reads.wrapping_add(1);
                 let pages = page::read(store, self.kind, ranges, PROJECTION_BATCH, self.reads);
+                let pages = pages.await?;
+                let start = self.start.as_ref();
+                let missed = start.map_or(0, |start| gap::count_missing(&pages, start));
                 let mut reached = offsets.clone();
                 let mut events = None::<Vec<_>>;
-                for page in pages.await? {
+                for page in pages {
                     set_position(&mut reached, page.range.slice, page.range.to);
                     events.get_or_insert_default().extend(page.events);
                 }
@@ -349,6 +370,7 @@ impl Reader {
                     .advance(store, self.kind, events.as_deref().unwrap_or_default())
                     .await?;
                 *offsets = reached;
+                self.missed += missed;
                 Ok(events)
             }
         }

@@ -2,6 +2,7 @@
 
 use akt::persistence::encryption::{Encryption, MasterKey, MemoryKeyStore};
 use akt::persistence::{StoreError, StoreSource};
+use akt::projection::EventStream;
 use futures_util::stream::BoxStream;
 
 use crate::projection::fixtures::*;
@@ -59,14 +60,15 @@ async fn is_refused(projection: &ProjectionHandle) -> bool {
     }
 }
 
-/// Returns the number of each event, and the range that each `EventsDeleted` names.
+/// Returns the number of each event, and the range or the count that each `EventsDeleted` names.
 async fn outline<K, T>(events: BoxStream<'_, Result<Event<K, T>, StoreError>>) -> Vec<String> {
     let items = events.map(|item| match item {
         Ok(event) => event.number.to_string(),
         Err(error) => {
             assert_eq!(error.kind(), StoreErrorKind::EventsDeleted, "{error}");
             let text = error.to_string();
-            let (_, range) = text.split_once("has events ").unwrap();
+            let (_, range) = text.split_once("no longer has ").unwrap();
+            let range = range.trim_start_matches("events ");
             range.split_once(';').unwrap().0.to_owned()
         }
     });
@@ -124,6 +126,62 @@ async fn entity_query_that_has_missed_nothing_reports_no_deletion() {
     }
     let states = Feed::states::<Label>().entity_history(node.system(), &1, 1);
     assert_eq!(outline(states).await, ["3"]);
+}
+
+#[tokio::test]
+async fn live_query_of_a_kind_reports_only_the_events_that_it_has_missed() {
+    let (_folder, url) = sqlite();
+    for url in ["memory:", &url] {
+        let node = builder(url).grain::<Meter>().start().await.unwrap();
+        let close = async || node.grain::<Account>("a".into()).close().await.unwrap();
+        let next =
+            async |live: &mut EventStream<_, _>, count| outline(live.take(count).boxed()).await;
+
+        // The query begins with the events that remain.
+        deposit(&node, "a", [1, 2]).await;
+        close().await;
+        deposit(&node, "a", [3]).await;
+        let mut live = accounts().live(node.system(), Offset::START);
+        assert_eq!(next(&mut live, 1).await, ["3"]);
+
+        // It has read the events that are deleted.
+        close().await;
+        deposit(&node, "a", [4]).await;
+        assert_eq!(next(&mut live, 1).await, ["4"]);
+
+        // No later event shows the gap.
+        deposit(&node, "a", [5]).await;
+        close().await;
+        assert_eq!(next(&mut live, 1).await, ["1 of its new events"]);
+        deposit(&node, "a", [6]).await;
+        assert_eq!(next(&mut live, 1).await, ["6"]);
+
+        // A snapshot deletes events too.
+        let add = async || node.grain::<Meter>(1).add(1).await.unwrap();
+        let mut meters = Feed::events::<Meter>().live(node.system(), Offset::START);
+        add().await;
+        assert_eq!(outline((&mut meters).take(1).boxed()).await, ["1"]);
+        for _ in 2..=10 {
+            add().await;
+        }
+        // The query may find the deleted events in several reads.
+        let errors = meters.take_while(|item| std::future::ready(item.is_err()));
+        let count = |text: &String| text.split_once(' ').unwrap().0.parse::<u64>().unwrap();
+        assert_eq!(
+            outline(errors.boxed()).await.iter().map(count).sum::<u64>(),
+            8
+        );
+
+        // A state change replaces the earlier ones.
+        let set = async |text: &str| node.grain::<Label>(1).set(Some(text.into())).await.unwrap();
+        let mut states = Feed::states::<Label>().live(node.system(), Offset::START);
+        set("a").await;
+        assert_eq!(outline((&mut states).take(1).boxed()).await, ["1"]);
+        set("b").await;
+        set("c").await;
+        assert_eq!(outline(states.take(1).boxed()).await, ["3"]);
+        node.shutdown().await;
+    }
 }
 
 async fn check_keep_events(node: &Node) {
