@@ -42,11 +42,9 @@ impl Wallet {
     }
 
     #[handler]
-    pub fn fail_later(&self) -> impl Future<Output = Result<(), PayError>> + Send + 'static {
-        async {
-            tokio::time::sleep(Duration::from_secs(1)).await;
-            Err(PayError::Down)
-        }
+    pub async fn fail_slowly(&self) -> Result<(), PayError> {
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        Err(PayError::Down)
     }
 }
 
@@ -95,7 +93,7 @@ impl Cashier {
             let pay = this.pay(Earlier::Nothing, PayError::Down, false);
             ctx.stash(pay.reply_to(reply)).unwrap();
         } else {
-            self.0.fail_later().reply_to(reply).tell().unwrap();
+            self.0.fail_slowly().reply_to(reply).tell().unwrap();
         }
     }
 
