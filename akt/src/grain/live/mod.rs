@@ -14,7 +14,7 @@
 //!    or a refusal by the call hook. Its holder subscribes again, and only that attempt can fail it.
 //!    So a refusal in a step that is later aborted ends nothing. Only the subscriptions to a deleted
 //!    grain end without such an attempt.
-//! 4. In a graceful move, the old owner [tells the new one](missed) of the subscriptions to broadcasts that it
+//! 4. In a graceful move, the old owner tells the new one of the subscriptions to broadcasts that it
 //!    has closed, before the grain can start there. The new owner keeps the broadcasts until each is renewed.
 //! 5. A view reads after it has subscribed and after each notice, with a call to its handler.
 //!    Such a read has the kind `ViewRead`, so that the grain's cell can tell it from other calls.
