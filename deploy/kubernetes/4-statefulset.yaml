@@ -40,7 +40,7 @@ spec:
               app: bank
       containers:
         - name: bank
-          image: akt-bank:0.2.0
+          image: akt-bank:0.3.0
           args: ["0.0.0.0:3000"]
           ports:
             - { name: http, containerPort: 3000 }
