@@ -5,13 +5,12 @@
 
 #![allow(dead_code, reason = "only some features use `try_join_all`")]
 
-use std::any::Any;
 use std::future::Future;
 
 use futures_core::future::BoxFuture;
 use futures_util::{FutureExt, future};
 
-type Erased = Box<dyn Any + Send>;
+use super::erased::{Erased, erase, restore};
 
 /// Runs the futures concurrently, and returns their outputs in the same order.
 pub(crate) fn join_all<'a, F>(futures: impl IntoIterator<Item = F>) -> BoxFuture<'a, Vec<F::Output>>
@@ -54,18 +53,10 @@ fn try_join_erased<T: 'static, E: 'static>(
         .boxed()
 }
 
-fn erase<T: Send + 'static>(output: T) -> Erased {
-    Box::new(output)
-}
-
 fn erase_result<T: Send + 'static, E: Send + 'static>(
     result: Result<T, E>,
 ) -> Result<Erased, Erased> {
     result.map(erase).map_err(erase)
-}
-
-fn restore<T: 'static>(output: Erased) -> T {
-    *output.downcast().expect("it was erased from this type")
 }
 
 fn restore_all<T: 'static>(erased: Vec<Erased>) -> Vec<T> {

@@ -7,6 +7,7 @@ pub(crate) mod shuttle;
 
 pub mod backoff;
 pub(crate) mod catch_up;
+pub(crate) mod erased;
 pub(crate) mod exposure;
 pub(crate) mod id;
 pub(crate) mod identity;

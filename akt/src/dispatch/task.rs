@@ -1,10 +1,13 @@
 //! Spawns all of the crate's tokio tasks and threads, so that each has a name.
 //!
 //! Futures and closures are boxed, because tokio compiles its task machinery up to four times for
-//! each type that it is given.
+//! each type that it is given. So are the results of blocking work, which have many types.
 
 use std::future::Future;
 use std::io;
+use std::marker::PhantomData;
+use std::pin::Pin;
+use std::task::{Context, Poll};
 #[cfg(not(akt_shuttle))]
 use std::thread::{Builder, JoinHandle as ThreadHandle};
 
@@ -13,11 +16,12 @@ use futures_core::future::BoxFuture;
 use shuttle::thread::{Builder, JoinHandle as ThreadHandle};
 use tokio::runtime::RuntimeFlavor;
 
+use crate::base::erased::{Erased, erase, restore};
 #[cfg(akt_shuttle)]
 use crate::base::shuttle as tokio;
 
 pub(crate) use tokio::runtime::Handle;
-pub(crate) use tokio::task::{AbortHandle, JoinHandle, yield_now};
+pub(crate) use tokio::task::{AbortHandle, JoinError, JoinHandle, yield_now};
 
 pub(super) use tokio::task::Id as TaskId;
 
@@ -135,11 +139,29 @@ fn ordered_if_simulated<T: 'static>(future: BoxFuture<'static, T>) -> BoxFuture<
     future
 }
 
+/// The result of work on a thread that may block. Dropping it does not stop the work.
+pub(crate) struct Blocking<T>(JoinHandle<Erased>, PhantomData<fn() -> T>);
+
+impl<T: 'static> Future for Blocking<T> {
+    type Output = Result<T, JoinError>;
+
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
+        Pin::new(&mut self.0).poll(cx).map_ok(restore)
+    }
+}
+
 /// Runs `body` on a thread of the current runtime that may block.
 ///
 /// # Panics
 /// As [`spawn`].
 pub(crate) fn spawn_blocking<T: Send + 'static>(
+    body: impl FnOnce() -> T + Send + 'static,
+) -> Blocking<T> {
+    Blocking(spawn_abortable_blocking(|| erase(body())), PhantomData)
+}
+
+/// Like [`spawn_blocking`], but returns tokio's handle, which can cancel work that has not started.
+pub(crate) fn spawn_abortable_blocking<T: Send + 'static>(
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
     tokio::task::spawn_blocking(Box::new(body) as BoxedBody<T>)
@@ -149,8 +171,9 @@ pub(crate) fn spawn_blocking<T: Send + 'static>(
 pub(crate) fn spawn_blocking_on<T: Send + 'static>(
     runtime: &Handle,
     body: impl FnOnce() -> T + Send + 'static,
-) -> JoinHandle<T> {
-    runtime.spawn_blocking(Box::new(body) as BoxedBody<T>)
+) -> Blocking<T> {
+    let body: BoxedBody<Erased> = Box::new(|| erase(body()));
+    Blocking(runtime.spawn_blocking(body), PhantomData)
 }
 
 /// Starts a thread that can run whatever fits on the rest of this thread's stack.

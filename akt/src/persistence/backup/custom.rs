@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use super::row::ExportRow;
 use super::tables::{Batch, Contents, Item, TableId};
 use super::{BackupError, QUEUED_BATCHES, Totals, file};
-use crate::dispatch::task::{self, JoinHandle};
+use crate::dispatch::task::{self, Blocking};
 use crate::persistence::store::unavailable;
 use crate::persistence::{StoreError, StoreErrorKind};
 
@@ -22,7 +22,7 @@ pub struct ExportScope {
 }
 
 /// The thread that reads or writes a file. It ends when the other end of its channel is dropped.
-struct FileTask(Option<JoinHandle<Result<(), BackupError>>>);
+struct FileTask(Option<Blocking<Result<(), BackupError>>>);
 
 impl FileTask {
     fn spawn(work: impl FnOnce() -> Result<(), BackupError> + Send + 'static) -> Self {

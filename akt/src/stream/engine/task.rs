@@ -131,7 +131,7 @@ pub(crate) async fn blocking<T: Send + 'static>(
     // A tuple drops the job before the scope, even if it never runs.
     let parts = (job, Span::current(), Arc::clone(&scope));
     let origin = Origin::current();
-    let handle = task::spawn_blocking(move || {
+    let handle = task::spawn_abortable_blocking(move || {
         let _origin = origin.enter();
         let parts = parts;
         parts
