@@ -5,7 +5,11 @@ use crate::workspace::{File, Violation, Workspace};
 
 /// Files that may contain `unsafe`, with the reason. A trailing `/` covers a whole directory. Tests
 /// next to a listed file are also allowed.
-const UNSAFE: [(&str, &str); 21] = [
+const UNSAFE: [(&str, &str); 22] = [
+    (
+        "akt/src/base/thread_safe.rs",
+        "`Send` and `Sync` for structs whose fields are checked for both",
+    ),
     (
         "akt/src/dispatch/prefetch.rs",
         "the instruction that loads a cache line",

@@ -5,6 +5,8 @@ use std::fmt;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use crate::base::thread_safe::thread_safe;
+
 /// An error from loading or saving durable state.
 ///
 /// Its [`source`](Error::source) is the database driver's error, if there was one. The source and
@@ -16,6 +18,8 @@ pub struct StoreError {
     // One pointer keeps the result of every ask small.
     details: Arc<Details>,
 }
+
+thread_safe! { StoreError { kind, reason, details } }
 
 /// A case that akt handles differently from the other errors of its kind.
 #[derive(Clone, Copy, PartialEq, Eq)]

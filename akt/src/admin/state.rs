@@ -14,6 +14,7 @@ use crate::admin::query::Query;
 use crate::admin::rankings::Rankings;
 use crate::admin::samples::Samples;
 use crate::admin::token::{DataTokens, Token};
+use crate::base::thread_safe::thread_safe;
 use crate::cluster::{Cluster, MemberEvent};
 use crate::dispatch::task;
 use crate::grain::{Grains, NotReady};
@@ -46,6 +47,13 @@ pub(super) struct State {
     /// Handles the queries that this node sends to itself. It is a field because the handler reads
     /// the tables, which send queries.
     pub(super) handle_query: QueryHandler,
+}
+
+thread_safe! {
+    State {
+        system, token, data_tokens, metrics, cluster, grains, samples, member_log, dead_letters,
+        rankings, drains, handle_query,
+    }
 }
 
 pub(super) struct Unready {

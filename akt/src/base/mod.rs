@@ -20,6 +20,7 @@ pub(crate) mod rng;
 pub(crate) mod sim;
 pub(crate) mod sync;
 pub(crate) mod text;
+pub(crate) mod thread_safe;
 pub(crate) mod time;
 pub(crate) mod wheel;
 pub(crate) mod window;

@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use crate::base::rng::Rng;
+use crate::base::thread_safe::thread_safe;
 use crate::base::{is_simulated, time};
 use crate::cluster::contacts::Remembered;
 use crate::cluster::error::JoinError;
@@ -138,6 +139,8 @@ pub(super) struct Disk {
     pub(super) id: VoterId,
     file: Option<Arc<File>>,
 }
+
+thread_safe! { Disk { id, file } }
 
 impl Disk {
     /// Returns a disk that stores nothing.

@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use tokio::sync::{OnceCell, mpsc, oneshot, watch};
 
 use crate::actor::call::request_attempt::RequestLink;
+use crate::base::thread_safe::thread_safe;
 use crate::cluster::builder::ClusterBuilder;
 use crate::cluster::control::RecoveryError;
 use crate::cluster::control::{Control, LeaseLength, NoQuorum, Quorum};
@@ -60,6 +61,8 @@ pub struct Cluster {
     /// Set if a hand-written route has obtained this handle for a request with an idempotency key.
     linked: Option<Arc<LinkedHandles>>,
 }
+
+thread_safe! { Cluster { shared, linked } }
 
 /// Copies of the shared handles that are linked to an HTTP request.
 struct LinkedHandles {

@@ -28,6 +28,7 @@ use super::worker::{self, Worker};
 use crate::base::limits::WORKERS_MAX;
 use crate::base::sync::wide::AtomicBool;
 use crate::base::sync::{AtomicUsize, Ordering, Thread, spin};
+use crate::base::thread_safe::thread_safe;
 use crate::base::time::{cpu_now, cpu_since};
 use crate::dispatch::inline::InlineSlots;
 use crate::dispatch::run_queue::deque::Injector;
@@ -87,6 +88,13 @@ pub(super) struct Shared {
     pub(super) standing: AtomicUsize,
     /// The number of turns that backup workers have completed.
     pub(super) stood: AtomicUsize,
+}
+
+thread_safe! {
+    Shared {
+        owner, is_last, inline_slots, runtime, tasks, workers, injector, wake_slot, stealers,
+        idle_workers, stopped, slice, worker_slots, watchdog, dozes, stuck, standing, stood,
+    }
 }
 
 /// A handle for scheduling actors on a dispatcher.

@@ -11,6 +11,7 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::actor::{ActorPath, AnyRef, InboundCall, SendFault};
+use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::cluster::Cluster;
 use crate::dispatch::task::{self, TaskHandle};
@@ -49,6 +50,13 @@ pub(super) struct Service {
     pub(super) findings: Mutex<Vec<Finding>>,
     /// Hosts of the kinds that this node only calls. They hold calls and never activate.
     called: DashMap<TypeId, Arc<Host>>,
+}
+
+thread_safe! {
+    Service {
+        router, directory, firing, hosts, #[cfg(feature = "persistence")] indexes,
+        #[cfg(feature = "metrics")] memory_pressure, findings, called,
+    }
 }
 
 /// The running service of a system, as references find it.

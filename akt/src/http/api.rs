@@ -21,6 +21,7 @@ use super::versions::Versions;
 use super::{HttpHandlers, Problem, client, events, grain, openapi};
 use crate::actor::{CallInfo, Caller, WireProtocol};
 use crate::base::limits::{HTTP_BODY_BYTES, HTTP_IDLE_TIMEOUT_MAX, HTTP_TIMEOUT};
+use crate::base::thread_safe::thread_safe;
 use crate::grain::Grain;
 use crate::persistence::EventSourced;
 use crate::system::ActorSystem;
@@ -57,6 +58,14 @@ pub struct Api {
     pub(super) security_scheme: Value,
     #[cfg(feature = "saga")]
     pub(super) saga_lookup: super::saga::Lookup,
+}
+
+thread_safe! {
+    Api {
+        system, shapes, kinds, handwritten, has_query_keys, has_websocket, reauthenticate_after,
+        socket_middleware, origins, client_files, body_limit, timeout, title, version,
+        security_scheme, #[cfg(feature = "saga")] saga_lookup,
+    }
 }
 
 impl Api {

@@ -41,6 +41,7 @@ pub use client::{Balancing, Client, ClientBuilder};
 pub use error::NodeError;
 
 use crate::actor::{GrainProtocol, RemoteFacet};
+use crate::base::thread_safe::thread_safe;
 use crate::cluster::Cluster;
 use crate::grain::status::listing;
 #[cfg(feature = "persistence")]
@@ -76,6 +77,12 @@ pub struct Node {
     datacenters: Option<crate::datacenter::Datacenters>,
     #[cfg(feature = "admin")]
     admin: Option<crate::admin::Admin>,
+}
+
+thread_safe! {
+    Node {
+        grains, #[cfg(feature = "datacenter")] datacenters, #[cfg(feature = "admin")] admin,
+    }
 }
 
 impl Node {

@@ -13,6 +13,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::actor::{ActorPath, AnyRef, DeadLetter, DeadLetterReason, InboundCall};
 use crate::base::rng::Rng;
+use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::dispatch::task;
 use crate::remote::NodeId;
@@ -134,6 +135,15 @@ pub(crate) struct Core {
     connections: watch::Sender<usize>,
     rng: Mutex<Rng>,
     system: ActorSystem,
+}
+
+thread_safe! {
+    Core {
+        id, options, stats, timer, gossip_receiver, gossip_sender, endpoint, closed_ports,
+        incompatible_dialer, hello, protocols, peers, exports, exports_swept_at, streams, watches,
+        grains, hooks, datacenter, services, sessions, epochs, foreign_epochs, backlog, reloads,
+        kinds, closing, connections, rng, system,
+    }
 }
 
 impl fmt::Debug for Core {

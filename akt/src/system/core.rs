@@ -19,6 +19,7 @@ use crate::actor::meter::{Measure, Meter};
 use crate::actor::{ActorPath, AnyRef, DeadLetter, Declared, Lifecycle, StopKind};
 use crate::base::panic::contain;
 use crate::base::rng::Rng;
+use crate::base::thread_safe::thread_safe;
 use crate::base::time::{Instant, WallClock};
 use crate::dispatch::task::{self, TaskHandle};
 use crate::dispatch::{Dispatcher, Fairness, Home, Owner, TimerId, TimerService};
@@ -76,6 +77,15 @@ pub(super) struct Core {
     always_serialize: bool,
     rng: Mutex<Rng>,
     pub(super) me: Weak<Self>,
+}
+
+thread_safe! {
+    Core {
+        name, runtime, dispatcher, timers, schedules, roots, tallies, observation, metering, empty,
+        names, wire_names, dead_letter_sink, extensions, reported,
+        #[cfg(feature = "cluster")] grain_slot, events, lifecycle, shutdown, shutdown_timeout,
+        supervision, top_failure, dispatchers, fairness, bounds, home, always_serialize, rng, me,
+    }
 }
 
 impl Core {

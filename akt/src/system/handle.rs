@@ -10,6 +10,7 @@ use crate::actor::{
     Actor, ActorPath, ActorRef, AnyRef, Ctx, DeadLetter, Facet, Factory, Once, Spawn, SpawnOf,
     WireNameTaken, declare,
 };
+use crate::base::thread_safe::thread_safe;
 use crate::dispatch::{Home, task};
 use crate::system::bounds::Bounds;
 use crate::system::builder::{ActorSystemBuilder, SystemError};
@@ -42,6 +43,8 @@ pub struct ActorSystem {
     home: Arc<Home>,
     request: RequestLink,
 }
+
+thread_safe! { ActorSystem { core, home, request } }
 
 impl ActorSystem {
     /// Starts a system with the default options on the current tokio runtime.

@@ -23,6 +23,7 @@ use crate::actor::call::trace;
 use crate::actor::context::Ctx;
 use crate::actor::traits::{Actor, Protocol};
 use crate::base::limits::{BAGGAGE_BYTES, BAGGAGE_ENTRIES};
+use crate::base::thread_safe::thread_safe;
 use crate::base::time::{self, Instant};
 
 /// A deadline, trace and baggage that propagate with messages.
@@ -57,6 +58,8 @@ pub struct MessageContext {
     /// The HTTP request for which a hand-written route runs. It propagates only [to handlers](Self::for_handler).
     request: Option<Arc<RequestScope>>,
 }
+
+thread_safe! { MessageContext { inner, expiry, origin, request } }
 
 impl Default for MessageContext {
     fn default() -> Self {

@@ -64,6 +64,7 @@ use self::raft::{Replica, ToReplica};
 use self::recovery::Export;
 use self::restored::{SeenProgress, SeenWrites};
 use self::storage::{Applied, LogStore};
+use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::cluster::disk::{Change, Disk, DiskError, VoterId};
 use crate::cluster::member::Member;
@@ -218,6 +219,13 @@ pub(crate) struct Control {
     seen_progress: SeenProgress,
     /// The members that have reported that they know no log.
     without_log: parking_lot::Mutex<BTreeSet<NodeId>>,
+}
+
+thread_safe! {
+    Control {
+        system, remote, membership, disk, lease, local, announced, leading, is_eligible,
+        seen_progress, without_log,
+    }
 }
 
 impl Control {

@@ -29,6 +29,7 @@ use super::runtime::{LogFilter, Runtime};
 use super::state::{Command, Outcome};
 use super::storage::{LogStore, Machine};
 use super::{Control, LogId, Served};
+use crate::base::thread_safe::thread_safe;
 use crate::base::time;
 use crate::cluster::disk::{DiskError, VoterId};
 use crate::remote::{NodeId, Request, cbor};
@@ -56,6 +57,8 @@ pub(super) struct Replica {
     /// Each request holds a receiver while it is handled.
     is_stopping: watch::Sender<bool>,
 }
+
+thread_safe! { Replica { log, raft, store, machine, responses, log_filter, is_stopping } }
 
 impl Replica {
     pub(super) async fn start(

@@ -17,6 +17,7 @@ use super::routes::Routes;
 use super::{FlushForwarded, Gateway, Leaving, REFRESH, Relayed, WatchTopology};
 use crate::actor::{AskFault, InboundCall, SendFault};
 use crate::base::join::join_all;
+use crate::base::thread_safe::thread_safe;
 use crate::base::{limits, time};
 use crate::cluster::Hosts;
 use crate::dispatch::task::{self, TaskHandle};
@@ -57,6 +58,13 @@ pub(crate) struct Members {
     changed: Notify,
     /// The last contact point that answered a client, for when no member is known to be reachable.
     fallback: Mutex<Option<SocketAddr>>,
+}
+
+thread_safe! {
+    Members {
+        remote, datacenter, reroute, contacts, is_stale, failure, reachable, last_reported, routes,
+        switching, changed, fallback,
+    }
 }
 
 impl Members {

@@ -18,6 +18,7 @@ use crate::actor::cell::{Base, MovingTimer};
 use crate::actor::refs::target::Activations;
 use crate::actor::{ActorPath, AnyRef, InboundCall, SendFault, StopKind};
 use crate::base::panic::contain;
+use crate::base::thread_safe::thread_safe;
 use crate::cluster::control::ShardLock;
 use crate::grain::directory::activation::{Live, Parcel};
 use crate::grain::directory::admission::{Entrance, EntryAdmission};
@@ -91,6 +92,14 @@ pub(in crate::grain) struct Entry {
     pub(in crate::grain) admission: EntryAdmission,
     /// Allocated on first use, to keep idle entries small.
     state: OnceBox<Mutex<MoveData>>,
+}
+
+thread_safe! {
+    Entry {
+        slot, key, hash, host, fence, is_strict, shard, current, generation, failed_starts,
+        open_replies, open_streams, is_claimed, is_moving, has_moved_state, is_passivating,
+        stays_deleted, has_stopped, last_use, admission, state,
+    }
 }
 
 impl Entry {

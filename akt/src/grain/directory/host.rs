@@ -21,6 +21,7 @@ use crate::actor::meter::Measure;
 use crate::actor::refs::target::Activations;
 use crate::actor::{SendFault, SpawnError, StopKind, StopReason, WireName};
 use crate::base::panic::catch;
+use crate::base::thread_safe::thread_safe;
 use crate::base::{is_simulated, limits};
 use crate::cluster::control::Shard;
 use crate::cluster::strict_kind;
@@ -74,6 +75,13 @@ pub(in crate::grain) struct Host {
     singletons: Vec<KeyBytes>,
     /// Set if grains of this kind can be evicted.
     tracker: OnceLock<Arc<Tracker>>,
+}
+
+thread_safe! {
+    Host {
+        router, vtable, name, kind, admission, writers, refusals, entries, insertions,
+        subscriptions, residents, live, active, changed, workers, turn, singletons, tracker,
+    }
 }
 
 impl Host {

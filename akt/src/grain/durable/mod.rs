@@ -53,6 +53,7 @@ use crate::actor::remoting::transport::OnDone;
 use crate::actor::{AskFault, InboundCall, ReplySink, SendFault, StoreError};
 use crate::base::join::join_all;
 use crate::base::limits::REPAIR_STOP_TIMEOUT;
+use crate::base::thread_safe::thread_safe;
 use crate::base::time;
 use crate::dispatch::task::{JoinHandle, spawn, spawn_on, yield_now};
 use crate::persistence::data::{KindTypes, StoredKind};
@@ -82,6 +83,13 @@ struct DurableService {
     waking: Mutex<BTreeSet<EntityId>>,
     transactions: Arc<Transactions>,
     homes: Agreements,
+}
+
+thread_safe! {
+    DurableService {
+        service, kinds, store_id, verdict, is_clock_checked, next_scans, announcer, waking,
+        transactions, homes,
+    }
 }
 
 impl DurableService {

@@ -11,6 +11,7 @@ use slab::Slab;
 use tokio::sync::{Notify, watch};
 
 use crate::actor::{SendFault, WireName};
+use crate::base::thread_safe::thread_safe;
 use crate::base::time;
 use crate::cluster::control::Sessions;
 use crate::cluster::{Cluster, Member, Placements, group_marker, slice_marker, weight_marker};
@@ -173,6 +174,13 @@ pub(in crate::grain) struct Coordinator {
     view: ArcSwap<View>,
     /// The membership version that the view reflects.
     members_version: AtomicU64,
+}
+
+thread_safe! {
+    Coordinator {
+        cluster, me, fence, sessions, hosting, state, progress, epochs, rounds, round_wanted,
+        resolving, view, members_version,
+    }
 }
 
 impl Coordinator {

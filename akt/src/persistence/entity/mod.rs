@@ -72,6 +72,7 @@ use crate::actor::step::methods::MethodTable;
 use crate::actor::step::{Gate, StepNumber};
 use crate::actor::undo::UndoFlag;
 use crate::actor::{AnyRef, StoreError, Ticket};
+use crate::base::thread_safe::thread_safe;
 use crate::persistence::DurableOptions;
 use crate::persistence::snapshot::Carried;
 
@@ -88,6 +89,13 @@ pub(crate) struct Entity {
     /// No user code runs under this lock.
     state: Mutex<Form>,
     this: Weak<Self>,
+}
+
+thread_safe! {
+    Entity {
+        env, initial, carried, patience, polled_contests, #[cfg(feature = "cluster")] kept, state,
+        this,
+    }
 }
 
 impl Deref for Entity {

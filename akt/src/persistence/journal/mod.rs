@@ -43,6 +43,7 @@ use crate::actor::admission::Admission;
 use crate::base::limits::{
     DURABLE_NAME_BYTES, LOOKUP_RECORD_BYTES, STORE_BATCH_BYTES, STORE_PAGE, STORE_RECOVERIES,
 };
+use crate::base::thread_safe::thread_safe;
 use crate::base::time::Pulse;
 use crate::dispatch::Handle;
 use crate::system::ActorSystem;
@@ -78,6 +79,15 @@ pub(crate) struct Journal {
     write_watchers: RwLock<BTreeMap<&'static str, Arc<Notify>>>,
     /// The name of each kind, and the initial state of its first entity. Entities share both.
     kinds: RwLock<BTreeMap<Arc<str>, OnceLock<Arc<Bytes>>>>,
+}
+
+thread_safe! {
+    Journal {
+        source, #[cfg(feature = "encryption")] encryption, #[cfg(feature = "encryption")] clock,
+        connection, admission, dispatcher, recoveries, commit_queue, grains, pulse, jobs, expiry,
+        swept_actors, restore_detector, rename_checks, recorded_types, omitted_kinds, sharing,
+        write_watchers, kinds,
+    }
 }
 
 pub(crate) struct Connection {

@@ -40,6 +40,7 @@ use tokio::sync::{Notify, oneshot};
 
 use crate::actor::{AskFault, DeadLetterReason, PendingReply, SendFault};
 use crate::base::text::Sanitized;
+use crate::base::thread_safe::thread_safe;
 use crate::base::time;
 use crate::remote::call::context::Propagator;
 use crate::remote::call::deadlock::Tracked;
@@ -161,6 +162,15 @@ pub(crate) struct Peer {
     pub(super) kept: AtomicUsize,
     /// The time since which every check has found the peer dormant.
     dormant_since: Mutex<Option<Instant>>,
+}
+
+thread_safe! {
+    Peer {
+        addr, options, relays, tells, forwarded, reading, refusal, route, datacenter,
+        announced_datacenter, flow, throttle, backlog, propagator, message_limit, core, association,
+        connections, theirs, wakes, full, idle, capacity_freed, dial_failures, closed, armed,
+        retries, kept, dormant_since,
+    }
 }
 
 impl fmt::Debug for Peer {

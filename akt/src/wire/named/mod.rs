@@ -23,7 +23,7 @@
 //! name      = length:u16 bytes                   current name, then former names: `title|item`
 //! ```
 //!
-//! Every release must read the output of earlier ones. `tests/local/dsl/releases` has samples from each.
+//! Every release must read the output of earlier ones. `tests/basic/dsl/releases` has samples from each.
 
 mod audit;
 mod default;

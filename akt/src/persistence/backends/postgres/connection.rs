@@ -18,6 +18,7 @@ use tokio_postgres::{Client, Error, Row, RowStream, Statement};
 
 use super::settings::PoolMode;
 use super::{liveness, session};
+use crate::base::thread_safe::thread_safe;
 use crate::dispatch::task::TaskHandle;
 
 /// The settings with which a job runs its statements.
@@ -46,6 +47,8 @@ pub(super) struct Connection {
     prepared: Mutex<HashMap<String, Statement>>,
     _io: TaskHandle,
 }
+
+thread_safe! { Connection { client, mode, profile, local_settings, saved_settings, prepared, _io } }
 
 impl Connection {
     pub(super) fn new(client: Client, io: TaskHandle, mode: PoolMode) -> Self {

@@ -21,6 +21,7 @@ use super::secondary::IndexTables;
 use super::settings::{PoolMode, PoolSettings, Settings};
 use super::transaction::Transaction;
 use crate::actor::{StoreError, StoreErrorKind};
+use crate::base::thread_safe::thread_safe;
 use crate::base::time::{self, Instant};
 use crate::dispatch::task;
 use crate::persistence::store::{lock_wait, unavailable};
@@ -85,6 +86,12 @@ pub(super) struct Database {
     pub(super) index_tables: IndexTables,
     pub(super) objects: ObjectCheck,
     pub(super) blocked_jobs: BlockedJobs,
+}
+
+thread_safe! {
+    Database {
+        connector, namespace, compression, budget, key_table, index_tables, objects, blocked_jobs,
+    }
 }
 
 /// One job's access to the connections. Its limit keeps the job from occupying all of them.
