@@ -9,6 +9,7 @@
 # Exceeding a budget is reported, but is no failure.
 
 source .ci/lib/tools.sh
+source .ci/lib/compiler.sh
 
 # Each target is built once, so incremental state would only cost time and space.
 export CARGO_INCREMENTAL=${CARGO_INCREMENTAL:-0}
