@@ -1,11 +1,10 @@
 # shellcheck shell=bash
-# The tests that `.ci/run` leaves to `.ci/full long`, because it must fit an hour on two cores.
+# The tests that `.ci/run` leaves to `.ci/full long`, because it must fit 40 minutes on two cores.
 
 # These need no server. `.ci/run` still opens the SQLite store of each release.
 LONG_TESTS=(
   ::sqlite_imports:: compat::in_flight::first_sweep_deletes
   admin::stuck::operator_ends
-  cluster::migrated_types::
   datacenter::homes::burst_of_calls durable::gate::tells_to_a_stuck_actor
   deploy::killed_node_rejoins deploy::overlapping_joins deploy::paused_node_discards
   deploy::smaller_side_of_a_partition deploy::soak:: deploy::unanswered_join
@@ -17,10 +16,9 @@ LONG_TESTS=(
   durable::lost_keys::pending_send_outlasts
   durable::model::sqlite_matches_the_model
   durable::overload::backlog_of_new_grains durable::overload::cold_restart durable::overload::spike
-  durable::processes::sqlite_loses_nothing_to_kills saga::processes::sqlite_transfers
+  saga::processes::sqlite_transfers
   durable::task_isolation::rolling_restart_counts
   grain::eviction::memory::
-  remote::processes::faults_cause_no_duplicates
   simulation::consistency::checker_rejects_a_ simulation::control::rolling_voter_restart
   simulation::crashes::restarted_node_joins simulation::liveness::every_key_replies
   simulation::disk::voter_that_cannot_install simulation::partial_faults::waiting_callers

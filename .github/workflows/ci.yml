@@ -31,7 +31,7 @@ jobs:
           - name: readme
             command: .ci/run readme
           - name: tests
-            command: .ci/run build test
+            command: .ci/run build test doctests
           - name: services
             command: .ci/run tools services
           - name: mongodb
@@ -64,6 +64,7 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - run: cargo run --locked -- --verify --no-progress
       - run: cargo test --locked --no-fail-fast
+      - run: cargo test --locked --no-fail-fast --lib
       - run: cargo test --locked --all-features --no-run
 
   # Weekly, or on request. The steps of one job share a build.

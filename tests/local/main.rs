@@ -1,21 +1,10 @@
-//! Actors within one process, the macros and the test kit.
+//! The dispatcher, systems, routers, streams, reliable delivery and the types of other crates.
 
-mod behaviors;
-#[cfg(feature = "full")]
 mod delivery;
-#[cfg(feature = "full")]
 mod dispatch;
-mod dsl;
-mod lifecycle;
-mod limits;
-mod messaging;
-mod patterns;
-#[cfg(feature = "full")]
 mod pitfalls;
-#[cfg(feature = "full")]
 mod router;
-#[cfg(feature = "full")]
 mod stream;
-#[cfg(feature = "full")]
 mod system;
-mod testkit;
+mod transient_errors;
+mod types;

@@ -432,11 +432,11 @@ fn unstorable_message_is_returned_without_blocking_others() {
         let nests = start().await.unwrap();
         let before = nests.send(nest(1, 0)).await.unwrap();
         let deep = nests.send(nest(100, 0)).await.unwrap_err();
-        let limit = crate::limits::WIRE_DEPTH;
+        let limit = akt_tests::limits::WIRE_DEPTH;
         let expected = DeliveryFault::Encode(EncodeError::TooDeep { limit });
         assert_eq!(deep.fault(), &expected);
         assert_eq!(deep.into_message().unwrap().inner.len(), 1);
-        let large = crate::limits::WIRE_MESSAGE_BYTES;
+        let large = akt_tests::limits::WIRE_MESSAGE_BYTES;
         let large = nests.send(nest(0, large)).await.unwrap_err();
         assert!(matches!(
             large.fault(),

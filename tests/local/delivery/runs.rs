@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use akt::pattern::delivery::{Delivery, DeliveryFault, Producer};
 use akt::prelude::*;
+use akt_tests::limits::{DELIVERY_MEMORY, DELIVERY_WINDOW_MAX};
 use akt_tests::support::{
     Latch, Wait, in_virtual_time, on_every_runtime, one_thread, outside, soon, thread, virtual_time,
 };
 
 use super::{DepotRef, Parcel, Plan, depot, parcel};
-use crate::limits::{DELIVERY_MEMORY, DELIVERY_WINDOW_MAX};
 
 /// Starts an incarnation of the producer `p`.
 async fn run(system: &ActorSystem, depot: &DepotRef) -> Producer<Parcel> {

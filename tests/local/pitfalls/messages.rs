@@ -8,9 +8,8 @@ use std::time::Duration;
 use akt::actor::{MailboxKind, SendFault};
 use akt::pattern::router::Router;
 use akt::prelude::*;
+use akt_tests::limits::BEHAVIOR_STACK;
 use akt_tests::support::{Latch, Seeded, on_every_runtime, soon, task};
-
-use crate::limits::BEHAVIOR_STACK;
 
 const ROUNDS: u64 = if cfg!(akt_sanitize) { 50 } else { 500 };
 

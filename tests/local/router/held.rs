@@ -9,12 +9,12 @@ use std::time::Duration;
 use akt::actor::{DeadLetterReason, SendFault};
 use akt::pattern::router::{PoolBuilder, Router};
 use akt::prelude::*;
+use akt_tests::limits::ROUTER_POLL_INTERVAL;
 use akt_tests::support::{in_virtual_time, on_every_runtime, pass, settle, soon, task};
 use tokio::time::Instant;
 
 use super::Answer::{Never, Ok as Answers};
 use super::{Shop, Worker, hold_all};
-use crate::limits::ROUTER_POLL_INTERVAL;
 
 const MS: Duration = Duration::from_millis(1);
 const HOUR: Duration = Duration::from_secs(3600);

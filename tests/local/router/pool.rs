@@ -7,10 +7,10 @@ use akt::base::backoff::Backoff;
 use akt::pattern::router::{RouteeStopPolicy, Router, RouterError};
 use akt::prelude::*;
 use akt::supervision::{Directive, Failure, Restart};
+use akt_tests::limits::ROUTER_ROUTEES;
 use akt_tests::support::{Warnings, in_virtual_time, on_every_runtime, settle, soon, task, until};
 
 use super::{Shop, Worker, events, hold_all, name_taken, next, pool, routed};
-use crate::limits::ROUTER_ROUTEES;
 
 fn names<K>(router: &Router<Worker, K>) -> Vec<String> {
     let routees = router.routees().into_iter();

@@ -1,8 +1,8 @@
 //! Bounded prefetch and overflow strategies.
 
 use akt::stream::{ErrorKind, Overflow};
+use akt_tests::limits::STREAM_BUFFER;
 
-use crate::limits::STREAM_BUFFER;
 use crate::stream::model::CASES;
 use crate::stream::support::*;
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use akt::base::backoff::Backoff;
 use akt::pattern::retry::RetryPolicy;
 use akt::stream::{ErrorKind, Flow, Overflow, Source};
+use akt_tests::limits::STREAM_STABLE_AFTER;
 use akt_tests::support::{Bomb, Log};
 
-use crate::limits::STREAM_STABLE_AFTER;
 use crate::stream::model::CASES;
 use crate::stream::support::*;
 

@@ -7,12 +7,12 @@ use std::process::{Child, Stdio};
 use akt::actor::StreamError;
 use akt::prelude::*;
 use akt::stream::{ErrorKind, SinkRef, Source, sink};
+use akt_tests::limits::{REMOTE_STREAM_CLAIM, STREAM_BUFFER};
 use akt_tests::nodes::{Node, until};
 use akt_tests::support::{Wait, outside, soon, threads};
 use futures_util::TryStreamExt;
 use tokio::runtime::Runtime;
 
-use crate::limits::{REMOTE_STREAM_CLAIM, STREAM_BUFFER};
 use crate::stream::support::*;
 
 /// Hands out references.

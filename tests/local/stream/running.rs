@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use akt::prelude::*;
 use akt::stream::{Error, ErrorKind, Source, sink};
 use akt::testkit::TestKit;
-use akt_tests::support::until;
+use akt_tests::limits::SHUTDOWN_TIMEOUT;
+use akt_tests::support::{Log, until};
 use futures_util::{StreamExt, TryStreamExt};
 use tracing::Level;
 
-use crate::limits::SHUTDOWN_TIMEOUT;
 use crate::stream::model::CASES;
 use crate::stream::support::*;
 
@@ -220,5 +221,34 @@ fn a_long_pipeline_needs_no_boxing() {
         let source = lengthen!(lengthen!(lengthen!(lengthen!(of(0..3)))));
         let handle = source.run(kit.system(), sink::collect());
         assert_eq!(handle.await.unwrap(), [4, 5, 6]);
+    });
+}
+
+/// Runs a stream from its start hook, without attaching it.
+#[actor]
+struct Starter(Log);
+
+#[handlers]
+impl Starter {
+    #[on(start)]
+    fn start(&mut self, ctx: &mut Ctx<Self>) {
+        let log = self.0.clone();
+        let ticks = Source::tick(SECOND).map(move |_| log.add("tick"));
+        drop(ticks.run(&ctx.system(), sink::ignore()));
+    }
+}
+
+#[test]
+fn detached_stream_outlives_the_actor_that_ran_it() {
+    check(async |kit| {
+        let log = Log::default();
+        let starter = kit.system().spawn(Starter(log.clone())).await.unwrap();
+        starter.stop();
+        starter.stopped().await;
+        kit.time().advance(SECOND / 2).await;
+        let before = log.count("tick");
+
+        kit.time().advance(3 * SECOND).await;
+        assert_eq!(log.count("tick") - before, 3);
     });
 }

@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use akt::actor::Passivation;
 use akt::prelude::*;
+use akt_tests::limits::SHUTDOWN_TIMEOUT;
 use akt_tests::support::{Log, Wait, Warnings, in_virtual_time, one_thread, pass};
 use futures_util::stream::{self, BoxStream, StreamExt};
 use tokio::time::sleep;
-
-use crate::limits::SHUTDOWN_TIMEOUT;
 
 const STEP: Duration = Duration::from_millis(20);
 const SECOND: Duration = Duration::from_secs(1);

@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use akt::prelude::*;
 use akt::system::{HookOutcome, Phase};
+use akt_tests::limits::SHUTDOWN_TIMEOUT;
 use akt_tests::support::{
     Latch, Log, OnDrop, Wait, in_virtual_time, on_every_runtime, outside, pass, settle, soon, task,
     thread, until, virtual_time,
 };
-
-use crate::limits::SHUTDOWN_TIMEOUT;
 
 #[actor]
 struct Guest {

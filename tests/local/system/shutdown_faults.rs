@@ -226,7 +226,7 @@ fn hook_limit_excludes_system_hooks() {
             system.add_shutdown_hook(Phase::DRAIN, hook)
         });
         let added = full.take_while(Result::is_ok).count();
-        assert_eq!(added, crate::limits::SHUTDOWN_HOOKS);
+        assert_eq!(added, akt_tests::limits::SHUTDOWN_HOOKS);
         let guest = system.spawn(Guest).await.unwrap();
         let delivery = Delivery::<u64>::to(&guest).named("it").start(&system);
         let delivery = delivery.await.unwrap();

@@ -3,36 +3,13 @@
 use std::env;
 
 use akt::persistence::PostgresStore;
-use tokio_postgres::{Client, NoTls};
+pub use akt_tests::postgres::{connect, database};
 
 use crate::durable::fixtures::*;
 use crate::durable::stores::{
     BY_TIME, SEND_LAST, check_conformance, check_first_write_is_fenced, check_sample, open_error,
     read_unknown_keys, write_sample,
 };
-
-pub async fn connect(url: &str) -> Client {
-    let (client, connection) = tokio_postgres::connect(url, NoTls).await.unwrap();
-    tokio::spawn(connection);
-    client
-}
-
-/// Creates an empty database and returns its URL.
-pub async fn database(name: &str) -> String {
-    let url = env::var("AKT_TEST_POSTGRES").unwrap();
-    let client = connect(&url).await;
-    client
-        .batch_execute(&format!(
-            "DROP DATABASE IF EXISTS akt_test_{name} WITH (FORCE)"
-        ))
-        .await
-        .unwrap();
-    client
-        .batch_execute(&format!("CREATE DATABASE akt_test_{name}"))
-        .await
-        .unwrap();
-    format!("{}/akt_test_{name}", url.rsplit_once('/').unwrap().0)
-}
 
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]

@@ -18,16 +18,7 @@ async fn connect(url: &str) -> Client {
 
 /// Creates an empty database and returns its URL.
 pub async fn postgres(name: &str) -> String {
-    let url = env::var("AKT_TEST_POSTGRES").unwrap();
-    let name = format!("akt_projection_{name}");
-    let client = connect(&url).await;
-    for sql in [
-        format!("DROP DATABASE IF EXISTS {name} WITH (FORCE)"),
-        format!("CREATE DATABASE {name}"),
-    ] {
-        client.batch_execute(&sql).await.unwrap();
-    }
-    format!("{}/{name}", url.rsplit_once('/').unwrap().0)
+    akt_tests::postgres::database(&format!("projection_{name}")).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -416,7 +407,8 @@ async fn postgres_skips_nothing_when_a_transaction_commits_late() {
     let hold = hold.replace("SLICE", &entity("a").slice().to_string());
     client.batch_execute(&hold).await.unwrap();
     let waiters = async |count| {
-        let sql = "SELECT FROM pg_locks WHERE NOT granted";
+        let sql = "SELECT FROM pg_locks JOIN pg_stat_activity USING (pid)
+            WHERE NOT granted AND datname = current_database()";
         while client.query(sql, &[]).await.unwrap().len() < count {}
     };
     let later = async {

@@ -363,15 +363,7 @@ pub async fn pass(seconds: u64) {
 
 /// Creates an empty PostgreSQL database and returns its URL.
 pub async fn database(name: &str) -> String {
-    let url = std::env::var("AKT_TEST_POSTGRES").unwrap();
-    let name = format!("akt_test_saga_{name}");
-    execute(
-        &url,
-        &format!("DROP DATABASE IF EXISTS {name} WITH (FORCE)"),
-    )
-    .await;
-    execute(&url, &format!("CREATE DATABASE {name}")).await;
-    format!("{}/{name}", url.rsplit_once('/').unwrap().0)
+    akt_tests::postgres::database(&format!("saga_{name}")).await
 }
 
 pub async fn execute(url: &str, sql: &str) {

@@ -1,0 +1,5 @@
+//! Durable state and events, and a cluster on SQLite through kills.
+
+mod events;
+mod processes;
+mod state;
