@@ -1,4 +1,4 @@
-//! Starts a node on the control log and on the snapshot of replicated data that 0.1.5 wrote with
+//! Starts a node on the control logs and on the snapshots of replicated data that 0.1.5 and 0.2.0 wrote with
 //! `.ci/fixtures/compat/files.rs`.
 
 use std::fs;
@@ -28,16 +28,21 @@ fn builder() -> NodeBuilder {
         .system(|system| system.wall_clock_from(UNIX_EPOCH + ALL_DUE))
 }
 
-#[tokio::test]
-async fn names_schedules_and_kept_grains_are_restored() {
+async fn check_control_log(sample: &[u8]) {
     let folder = tempfile::tempdir().unwrap();
     let log = folder.path().join("cluster.redb");
-    unpack(include_bytes!("cluster-5cc8cb89.redb.zst"), &log);
+    unpack(sample, &log);
 
     let builder = beacons::with_beacons(builder()).data_dir(folder.path());
     let node = builder.start().await.unwrap();
     beacons::check_restored(&node).await.unwrap();
     node.shutdown().await;
+}
+
+#[tokio::test]
+async fn names_schedules_and_kept_grains_are_restored() {
+    check_control_log(include_bytes!("cluster-5cc8cb89.redb.zst")).await;
+    check_control_log(include_bytes!("cluster-481ba7cf.redb.zst")).await;
 }
 
 /// Checks each stored key, and adds one to the visits.
@@ -63,11 +68,10 @@ async fn check_replica(data: &Replicator, visits: u64) -> Result<(), CrdtError> 
         .await
 }
 
-#[tokio::test]
-async fn replicated_data_is_restored() {
+async fn check_snapshot(sample: &[u8]) {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("replica.crdt");
-    unpack(include_bytes!("replica-5cc8cb89.crdt.zst"), &path);
+    unpack(sample, &path);
 
     // The second node reads the snapshot as the first one has saved it.
     for visits in [3, 4] {
@@ -78,4 +82,10 @@ async fn replicated_data_is_restored() {
         check_replica(&data, visits).await.unwrap();
         node.shutdown().await;
     }
+}
+
+#[tokio::test]
+async fn replicated_data_is_restored() {
+    check_snapshot(include_bytes!("replica-5cc8cb89.crdt.zst")).await;
+    check_snapshot(include_bytes!("replica-481ba7cf.crdt.zst")).await;
 }

@@ -144,10 +144,15 @@ impl Printer {
     }
 }
 
-/// A producer of 0.1.5 left the pages 2 and 4 rejected, and the pages 6 to 8 unconfirmed.
 #[tokio::test]
 async fn producer_continues_with_rejected_and_unconfirmed_messages() {
-    let file = StoreFile::decompress("pages", include_bytes!("delivery-5cc8cb89.redb.zst"));
+    check_pages("pages-0.1.5", include_bytes!("delivery-5cc8cb89.redb.zst")).await;
+    check_pages("pages-0.2.0", include_bytes!("delivery-481ba7cf.redb.zst")).await;
+}
+
+/// The sample's producer left the pages 2 and 4 rejected, and the pages 6 to 8 unconfirmed.
+async fn check_pages(name: &str, sample: &[u8]) {
+    let file = StoreFile::decompress(name, sample);
     let store = DeliveryStore::open(&file.0).await.unwrap();
     let system = ActorSystem::new("compat").unwrap();
     let printer = system.spawn(Printer(Vec::new())).await.unwrap();

@@ -158,6 +158,7 @@ check_release!(v0_1_3, V0_1_3: databases, exports);
 check_release!(v0_1_4, V0_1_4: databases, exports);
 check_release!(v0_1_5_v1, V0_1_5V1: databases, exports);
 check_release!(v0_1_5_v2, V0_1_5V2: databases, exports);
+check_release!(v0_2_0, V0_2_0: databases, exports);
 
 /// `akt store export` wrote the file from the encrypted SQLite sample of 0.1.1.
 #[tokio::test]
@@ -216,6 +217,7 @@ async fn first_sweep_deletes_only_keys_that_had_a_maximum_age() {
         (Release::V0_1_1, true),
         (Release::V0_1_5V1, true),
         (Release::V0_1_5V2, false),
+        (Release::V0_2_0, false),
     ];
     // Each case waits for a sweep, so they overlap.
     let checks = cases.map(|(release, is_kept)| async move {

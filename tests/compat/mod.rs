@@ -4,6 +4,7 @@
 //! read `delivery-format-2.redb`, and the tests of each subsystem read the other files.
 
 mod beacons;
+mod bookings;
 mod data_directory;
 mod delivery_queue;
 mod in_flight;

@@ -11,6 +11,7 @@
 //! | 0.1.3 | The collections and indexes of the [shelves](super::shelves), and two tasks with a checkpoint |
 //! | 0.1.4 | Two [mailings](super::mailers), whose tasks wait for a place, a rate or a delay |
 //! | 0.1.5 | Four [shipments](super::shipments) in the middle of a step or a compensation, and a projection with a part. The last writer crashed after a saga's transaction |
+//! | 0.2.0 | The [bookings](super::bookings): parked calls, a postponed send, suspended sagas, half-done HTTP requests, keys of calls with a redacted argument, a kept grain, and a grain with behavior states |
 
 use std::fs::{self, File};
 use std::time::{Duration, UNIX_EPOCH};
@@ -22,7 +23,7 @@ use akt::persistence::store::{Store, StoredIndex};
 use super::orders::{self, Orders};
 use super::shelves::{self, Shelves};
 use super::workload::{self, Workload};
-use super::{mailers, shipments};
+use super::{bookings, mailers, shipments};
 
 /// The path starts at the root of the repository, because two packages use it.
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/compat");
@@ -59,6 +60,7 @@ pub enum Release {
     V0_1_5V1,
     /// 0.1.5 with the behavior of later releases.
     V0_1_5V2,
+    V0_2_0,
 }
 
 impl Release {
@@ -71,6 +73,7 @@ impl Release {
             Self::V0_1_4 => "248cefbc",
             Self::V0_1_5V1 => "5cc8cb89-v1",
             Self::V0_1_5V2 => "5cc8cb89-v2",
+            Self::V0_2_0 => "481ba7cf",
         }
     }
 
@@ -93,6 +96,10 @@ impl Release {
 
     fn has_shipments(self) -> bool {
         self >= Self::V0_1_5V1
+    }
+
+    fn has_bookings(self) -> bool {
+        self >= Self::V0_2_0
     }
 
     /// Returns whether the projection names its table, which gives an export format 2.
@@ -127,11 +134,18 @@ impl Release {
         if self.has_shipments() {
             node = shipments::with_shipments(node).projection(shipments::projection());
         }
+        if self.has_bookings() {
+            node = bookings::with_manifests(bookings::with_bookings(node));
+        }
         node
     }
 
     /// Checks the contents of a sample apart from its SQL projection, and finishes its work.
     pub async fn complete(self, node: &Node) {
+        // This comes first, because a handler of the bookings hangs until then.
+        if self.has_bookings() {
+            bookings::finish(node).await;
+        }
         let workload = workload(node);
         // The stored replies are returned, and the check shows that no handler ran again.
         for round in 1..=ROUNDS {

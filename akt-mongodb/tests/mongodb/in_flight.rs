@@ -5,6 +5,8 @@
     reason = "the tests of the SQL stores use the rest of the shared modules"
 )]
 
+#[path = "../../../tests/compat/bookings/mod.rs"]
+mod bookings;
 #[path = "../../../tests/compat/mailers.rs"]
 mod mailers;
 #[path = "../../../tests/compat/orders.rs"]
@@ -76,4 +78,5 @@ check_releases! {
     completes_0_1_4: V0_1_4,
     completes_0_1_5_v1: V0_1_5V1,
     completes_0_1_5_v2: V0_1_5V2,
+    completes_0_2_0: V0_2_0,
 }
