@@ -34,7 +34,7 @@ LONG_TESTS=(
 # These are in `storage`. `.ci/run` still opens the PostgreSQL stores of the latest release.
 LONG_POSTGRES_TESTS=(
   ::postgres_imports::
-  v0_1_1::postgres:: v0_1_2::postgres:: v0_1_3::postgres:: v0_1_4::postgres::
+  v0_1_1::postgres:: v0_1_2::postgres:: v0_1_3::postgres:: v0_1_4::postgres:: v0_1_5_v1::postgres:: v0_1_5_v2::postgres::
   durable::fresh_reads::processes_are_linearizable_on_postgres
   durable::model::postgres_matches_the_model
   durable::locks:: durable::postgres_budget:: durable::postgres_cost:: durable::postgres_failover::

@@ -5,8 +5,8 @@ use crate::workspace::{Violation, Workspace};
 /// The type's name, concatenated so that this file does not match it.
 const TYPE: &str = concat!("Def", "aults");
 
-/// Prefixes of the paths that may name it. The fixtures are built against an earlier release.
-const EXEMPT: [&str; 3] = ["CHANGELOG.md", "docs/upgrading.md", ".ci/fixtures/"];
+/// The paths that may name it.
+const EXEMPT: [&str; 2] = ["CHANGELOG.md", "docs/upgrading.md"];
 
 /// The ways to name the type or the method that took it. The plain word is ordinary English.
 fn spellings() -> [String; 4] {
@@ -54,7 +54,6 @@ mod tests {
             ("docs/a.md", text.as_str()),
             ("docs/upgrading.md", text.as_str()),
             ("CHANGELOG.md", text.as_str()),
-            (".ci/fixtures/node.rs", text.as_str()),
         ])
         .breaks(
             defaults_have_no_versions,
