@@ -9,9 +9,9 @@ use std::net::IpAddr;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use akt::wire::{Encoding, HashKey, OrdKey, Wire};
+use akt_tests::encoding::written;
 use uuid::Uuid;
 
-use super::releases::written;
 use super::*;
 
 /// A key with every supported kind of field.

@@ -3,8 +3,8 @@
 
 use akt::actor::MethodInfo;
 use akt::wire::{DecodeError, Encoding, Wire};
+use akt_tests::encoding::written;
 
-use super::releases::written;
 use super::*;
 
 mod first {
