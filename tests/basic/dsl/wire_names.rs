@@ -104,8 +104,11 @@ async fn the_second_actor_type_of_a_name_does_not_start() -> TestResult {
     let error = taken(here.system.spawn(billing::Worker).name("three").await);
     assert_eq!(
         error.to_string(),
-        "`local::dsl::wire_names::orders::Worker` and `local::dsl::wire_names::billing::Worker` have the same wire name `akt-tests.Worker`; \
-         rename one with `name = \"billing.Worker\"` in its attribute"
+        format!(
+            "`{module}::orders::Worker` and `{module}::billing::Worker` have the same wire name `akt-tests.Worker`; \
+         rename one with `name = \"billing.Worker\"` in its attribute",
+            module = module_path!()
+        )
     );
     // The failed spawn did not reserve the name, and the fix that the error suggests works.
     here.system.spawn(billing::Named).name("three").await?;
@@ -127,8 +130,8 @@ async fn the_second_protocol_of_a_name_does_not_start() -> TestResult {
     assert_eq!(
         (error.holder, error.newcomer),
         (
-            "dyn local::dsl::wire_names::orders::Ledger",
-            "dyn local::dsl::wire_names::billing::Ledger"
+            concat!("dyn ", module_path!(), "::orders::Ledger"),
+            concat!("dyn ", module_path!(), "::billing::Ledger")
         )
     );
     Ok(())
