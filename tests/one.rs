@@ -6,4 +6,4 @@
     reason = "the tests that are left out use the rest"
 )]
 
-include!(concat!(env!("AKT_ONE"), "/root.rs"));
+include!(concat!(env!("AKT_TEST_EXCERPT"), "/root.rs"));
