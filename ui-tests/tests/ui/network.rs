@@ -64,7 +64,22 @@ fn diagnostics(target: &str) -> String {
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(!rendered.is_empty(), "{target} was not compiled: {stderr}");
-    rendered.trim_end().lines().map(normalize).collect()
+    without_standard_library(rendered.trim_end().lines().map(normalize))
+}
+
+/// Removes the spans in the standard library, which rustc quotes only if `rust-src` is installed.
+fn without_standard_library(lines: impl Iterator<Item = String>) -> String {
+    let mut kept = String::new();
+    let mut is_in_library = false;
+    for line in lines {
+        if !line.starts_with(['|', '=']) {
+            is_in_library = line.starts_with("--> ") && line.contains("/library/");
+        }
+        if !is_in_library {
+            kept.push_str(&line);
+        }
+    }
+    kept
 }
 
 /// Removes what changes when akt's code moves: positions in its files, and the margin of line numbers.
