@@ -1,7 +1,8 @@
 //! Checks the programs in `fail/network/`, which need `remote`, `cluster` or `http`.
 //!
 //! trybuild would check most of akt and its dependencies again for them. They are test targets
-//! instead, which cargo compiles against the build of `cargo test --all-features`.
+//! instead, which cargo compiles against the build of `cargo test --all-features`. So is a program whose
+//! diagnostic points into the standard library, since trybuild's snapshot would depend on `rust-src`.
 
 use std::path::Path;
 use std::process::Command;
@@ -64,18 +65,20 @@ fn diagnostics(target: &str) -> String {
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(!rendered.is_empty(), "{target} was not compiled: {stderr}");
-    without_standard_library(rendered.trim_end().lines().map(normalize))
+    without_foreign_spans(rendered.trim_end().lines().map(normalize))
 }
 
-/// Removes the spans in the standard library, which rustc quotes only if `rust-src` is installed.
-fn without_standard_library(lines: impl Iterator<Item = String>) -> String {
+/// Removes the spans outside the workspace. Their paths differ between machines, and rustc quotes the standard
+/// library only if `rust-src` is installed.
+fn without_foreign_spans(lines: impl Iterator<Item = String>) -> String {
     let mut kept = String::new();
-    let mut is_in_library = false;
+    let mut is_foreign = false;
     for line in lines {
-        if !line.starts_with(['|', '=']) {
-            is_in_library = line.starts_with("--> ") && line.contains("/library/");
+        if !line.starts_with(['|', '=', '.']) {
+            let path = line.strip_prefix("--> ");
+            is_foreign = path.is_some_and(|path| Path::new(path).has_root());
         }
-        if !is_in_library {
+        if !is_foreign {
             kept.push_str(&line);
         }
     }
